@@ -49,6 +49,7 @@ PROGRAMS = {
     "galera-unit": ("tests/unit/test_galera_policy", True),
     "doubt-unit": ("tests/unit/test_policy_doubt", True),
     "rebuild-unit": ("tests/unit/test_policy_rebuild", True),
+    "sites-unit": ("tests/unit/test_policy_sites", True),
     "step-unit": ("tests/unit/test_step", True),
     "stalls-unit": ("tests/unit/test_stalls", True),
     "readers-unit": ("tests/sim/test_readers", True),

@@ -105,8 +105,9 @@ bool check_follows(const struct cluster *cluster, unsigned host)
 bool cluster_check_redundancy(struct cluster *cluster, char *missing, size_t missing_bytes)
 {
     const struct cluster_state *state = &cluster->check->state;
-    unsigned replicas = 0, candidates = 0;
+    unsigned replicas = 0, candidates[2] = {0}; /* beside the primary, and elsewhere */
     const char *blocker = NULL;
+    bool blocks_elsewhere = false;
 
     for (unsigned i = 0; i < cluster->data_count; i++) {
         const struct world_node *node = &cluster->world->nodes[i];
@@ -118,13 +119,18 @@ bool cluster_check_redundancy(struct cluster *cluster, char *missing, size_t mis
                      node->up ? agent_waiting_for(cluster, i) : "it is down");
             return false;
         }
+        bool elsewhere =
+            state->placements.count &&
+            cluster_site_of(cluster, i) != cluster_site_of(cluster, cluster_host_of(state->primary.node));
         replicas++;
-        if (cluster_priority_of(state, node->name) != PRIORITY_NEVER)
-            candidates++;
-        else if (cluster_sync_find(&state->sync, node->id))
+        if (cluster_priority_of(state, node->name) != PRIORITY_NEVER) {
+            candidates[elsewhere]++;
+        } else if (cluster_sync_find(&state->sync, node->id)) {
             blocker = node->name;
+            blocks_elsewhere = elsewhere;
+        }
     }
-    if (blocker && candidates > 0) {
+    if (blocker && (candidates[true] > 0 || (candidates[false] > 0 && !blocks_elsewhere))) {
         snprintf(missing, missing_bytes, "%s is never promoted, and stays in the sync set", blocker);
         return false;
     }

@@ -127,4 +127,5 @@ void cluster_check_step(struct cluster *cluster)
             if (vip_is_here(cluster, i, which))
                 check_address(cluster, i, which);
     check_readers_step(cluster);
+    check_sites_step(cluster);
 }

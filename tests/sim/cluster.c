@@ -107,6 +107,11 @@ unsigned cluster_site_of(const struct cluster *cluster, unsigned host)
     return cluster->config.world.site_of[host];
 }
 
+bool cluster_has_sites(const struct cluster *cluster)
+{
+    return cluster_site_of(cluster, 0) != 0;
+}
+
 uint64_t cluster_net_delay_us(struct cluster *cluster, unsigned from, unsigned to)
 {
     return world_between(cluster->world, cluster->config.world.net_min_us, cluster->config.world.net_max_us) +

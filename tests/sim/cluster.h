@@ -16,8 +16,9 @@
  *   clients.c           who writes and reads
  *   operator.c          what operators do: maintenance, upgrades, forced failovers, rebuilding, replacing
  *   cluster_check.c     the invariants I2 to I6 and I8 of the design; check_leases.c, check_calm.c,
- *                       check_addresses.c
+ *                       check_addresses.c, check_sites.c
  *   cluster_chaos.c     a seed's decisions; cluster_config.c its cluster; cluster_strikes.c what can happen
+ *   site_faults.c       what can happen to whole sites, and the trials that end a run with sites
  *   fleet.c             many of these with one arbiter
  *
  * Every process can be killed, stopped (SIGSTOP) for a while and started again by itself; a host loses power
@@ -221,6 +222,7 @@ bool cluster_runs(const struct cluster *cluster, unsigned host, enum process pro
 /* Without a pause; 0: it does not run. */
 uint64_t cluster_runs_since_us(const struct cluster *cluster, unsigned host, enum process process);
 unsigned cluster_site_of(const struct cluster *cluster, unsigned host); /* where it really stands; 0: none */
+bool cluster_has_sites(const struct cluster *cluster);
 uint64_t cluster_clock_us(const struct cluster *cluster, unsigned host);
 /* What `from` sends now arrives at `to` after some delay, or not at all. */
 bool cluster_linked(const struct cluster *cluster, unsigned from, unsigned to);

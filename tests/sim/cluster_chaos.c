@@ -94,6 +94,8 @@ void cluster_chaos_begin(struct cluster *cluster, struct chaos *chaos)
         operator_tend(cluster, dice_between(&dice, 2, 8) * world->config.election_us);
     if (dice_chance(&dice, 900))
         world_run(world, world->now_us + 4000000 + 3 * world->config.election_us);
+    if (cluster_has_sites(cluster) && dice_chance(&dice, 800))
+        world_run(world, world->now_us + LEVEL_CALM_US + cluster_check_healing_us(cluster));
     if (cluster->config.program_level >= LEVEL_OPERATIONS && dice_chance(&dice, 400)) {
         world_run(world, world->now_us + LEVEL_CALM_US);
         operator_meddle(cluster, dice);

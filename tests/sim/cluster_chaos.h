@@ -15,6 +15,14 @@
 /* So many seeds from this one on are MySQL with sync_received = false, switched back and forth. */
 #define CHAOS_UNSYNCED_SEED 7000000u
 #define CHAOS_UNSYNCED_SEEDS 1000000u
+/* And these have sites. */
+#define CHAOS_SITES_SEED 8000000u
+#define CHAOS_SITES_SEEDS 1000000u
+
+static inline bool chaos_has_sites(uint64_t seed)
+{
+    return seed >= CHAOS_SITES_SEED && seed < CHAOS_SITES_SEED + CHAOS_SITES_SEEDS;
+}
 
 /* Which decisions take effect, and after which time passes. */
 struct chaos_choice {

@@ -68,7 +68,7 @@ bool cluster_check_is_given_up(const struct cluster *cluster, uint64_t uid)
     return uid < cluster->check->rows_size && cluster->check->rows[uid] == ROW_GIVEN_UP;
 }
 
-static bool log_has(const struct log *log, uint64_t uid)
+bool check_log_has(const struct log *log, uint64_t uid)
 {
     for (unsigned i = log->count; i-- > 0;)
         if (log->txns[i].uid == uid)
@@ -127,7 +127,7 @@ static unsigned holders(const struct cluster *cluster, unsigned host, unsigned i
         if ((durable || replica->incarnation == member->incarnation) && replica->count > index)
             count++;
         else if (durable || member->incarnation >= other->incarnation)
-            count += log_has(&other->relay, uid) || log_has(&other->log, uid);
+            count += check_log_has(&other->relay, uid) || check_log_has(&other->log, uid);
     }
     return count;
 }
@@ -154,6 +154,7 @@ static void check_rule(struct cluster *cluster, unsigned host, const struct txn 
 
     if (!cluster_check_is_primary(cluster, host) || cluster->faults.rule_removed)
         return;
+    check_two_sites(cluster, host, (unsigned)(txn - server->log.txns));
     held = holders(cluster, host, (unsigned)(txn - server->log.txns));
     if (in_force < acks)
         world_violate(cluster->world, "I4: %s answers a commit under acks = %u, committed are %u",
@@ -205,7 +206,7 @@ static void accept_loss(struct cluster *cluster, const struct server *server, ui
 
     for (uint64_t uid = 0; uid < check->rows_size; uid++)
         if (check->rows[uid] == ROW_COUNTS && check->row_us[uid] >= younger_than_us &&
-            !log_has(&server->log, uid)) {
+            !check_log_has(&server->log, uid)) {
             check->rows[uid] = ROW_GIVEN_UP;
             counts_add(&cluster->world->counts, COUNT_ROWS_GIVEN_UP, 1);
         }
@@ -457,6 +458,7 @@ void cluster_check_applied(struct cluster *cluster, uint64_t index, const struct
     check->index = index;
     check->totals.commands++;
     check_level(cluster, command);
+    check_sites_command(cluster, command);
     check->sync_acks_before = check->state.sync.acks;
     if (cluster_state_apply(&check->state, command) != NULL)
         return;

@@ -11,6 +11,7 @@
  *   I8  after the faults a primary serves in time, or the rules forbid it: derived here from the committed
  *       state and the servers alone
  *   I12 a row that an agent called settled is in the log of every later opened server
+ *   I22 a row that is acknowledged while the primary and a host in another site are healthy is in two sites
  *   and of section 5, told as I4: the rule in a server is never weaker than the committed one; nothing is cut
  *   on a member of the sync set; a member of the sync set can be counted on */
 #ifndef MHA_SIM_CLUSTER_CHECK_H
@@ -72,6 +73,16 @@ struct step;
 void cluster_check_hands_off(struct cluster *cluster, unsigned host, const struct step *step);
 /* Before each decision: notes how far a backup could read there. */
 void cluster_check_archivable(struct cluster *cluster, unsigned host, const struct step *step);
+
+/* ---- check_sites.c ---- */
+/* For so long nothing must have been wrong with a host, before it is healthy. */
+uint64_t cluster_check_healing_us(const struct cluster *cluster);
+/* As the primary, or as a replica of that. */
+bool cluster_check_is_healthy(const struct cluster *cluster, unsigned host, unsigned primary);
+/* A fault that leaves no mark on the host. */
+void cluster_check_disturbed(struct cluster *cluster, unsigned host);
+/* From now on every commit is owed to two sites, whoever is healthy. */
+void cluster_check_demand_two_sites(struct cluster *cluster, bool demanded);
 
 /* ---- check_addresses.c ---- */
 /* The first host whose kernel has it; data_count: none. */

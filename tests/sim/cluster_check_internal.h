@@ -14,12 +14,15 @@ struct settled_row {
 struct host_check {
     struct settled_row settled; /* the last that its agent called so */
     unsigned turns;
-    uint64_t no_lease_since_us; /* 0: has one */
-    uint64_t probed_us;         /* when that was last looked at */
-    uint64_t answers;           /* since the mark */
-    uint64_t answered_us;       /* its last answered commit */
-    uint64_t hands_off;         /* the newest maintenance that its agent has confirmed */
-    uint64_t calm_incarnation;  /* of its server when the faults ended; 0: not running then */
+    uint64_t no_lease_since_us;          /* 0: has one */
+    uint64_t probed_us;                  /* when that was last looked at */
+    uint64_t answers;                    /* since the mark */
+    uint64_t answered_us;                /* its last answered commit */
+    uint64_t hands_off;                  /* the newest maintenance that its agent has confirmed */
+    uint64_t calm_incarnation;           /* of its server when the faults ended; 0: not running then */
+    uint64_t disturbed_us;               /* with sites: when something was wrong with it last */
+    uint64_t parted_us[WORLD_NODES_MAX]; /* ... or with its link to that host */
+    unsigned drops;                      /* from the sync set */
 };
 
 struct begun_timeline {
@@ -46,11 +49,18 @@ struct cluster_check {
     uint64_t calm_us;
     uint64_t gap_us, gap_since_us; /* since the mark */
     unsigned changes;
+    bool two_sites_demanded;
     struct cluster_totals totals;
 };
 
 /* check_settled.c: it is about to open. */
 void check_holds_settled(struct cluster *cluster, unsigned host);
+void check_sites_step(struct cluster *cluster);
+/* Before the command is applied. */
+void check_sites_command(struct cluster *cluster, const struct cluster_command *command);
+/* The transaction at `index` of its log is acknowledged. */
+void check_two_sites(struct cluster *cluster, unsigned host, unsigned index);
+bool check_log_has(const struct log *log, uint64_t uid);
 void check_readers_step(struct cluster *cluster);
 /* It replicates from the primary. */
 bool check_follows(const struct cluster *cluster, unsigned host);

@@ -1,5 +1,7 @@
 /* Random clusters: a topology, a kind of server, a timing profile, and how good network, disks and clocks
  * are. */
+#include <string.h>
+
 #include "tests/sim/cluster_chaos.h"
 #include "tests/sim/vip.h"
 #include "vipd/lease.h"
@@ -36,6 +38,26 @@ static const struct profile *choose_profile(struct dice *dice)
     for (; roll >= profiles[i].weight; i++)
         roll -= profiles[i].weight;
     return &profiles[i];
+}
+
+/* The arbiter comes last. */
+static const struct layout {
+    unsigned data_nodes, arbiters, site_of[WORLD_NODES_MAX];
+} layouts[] = {{4, 1, {1, 1, 2, 2, 3}}, {4, 1, {1, 2, 2, 1, 3}}, {4, 1, {1, 2, 1, 2, 3}},
+               {3, 0, {1, 2, 3}},       {3, 0, {1, 1, 2}},       {2, 1, {1, 2, 3}},
+               {5, 0, {1, 1, 1, 2, 2}}, {5, 0, {1, 1, 2, 2, 3}}};
+
+static void choose_layout(struct dice *dice, struct cluster_config *config)
+{
+    const struct layout *layout = &layouts[dice_between(dice, 0, sizeof layouts / sizeof layouts[0] - 1)];
+
+    config->world.data_nodes = layout->data_nodes;
+    config->world.arbiters = layout->arbiters;
+    memcpy(config->world.site_of, layout->site_of, sizeof layout->site_of);
+    config->world.apart_us = dice_between(dice, 500, config->world.election_us / 50);
+    config->shared_account = false;
+    if (dice_chance(dice, 900))
+        config->program_level = LEVEL_NEWEST;
 }
 
 #define TABLES_EVERY 8
@@ -87,7 +109,9 @@ struct cluster_config cluster_chaos_config(uint64_t seed)
     if (config.probe_timeout_us > 1000000 && dice_chance(&dice, 500))
         config.standstill_timeout_us = 1000000;
     config.reload_max_us = dice_between(&dice, 1000, 200000);
-    if (seed >= CHAOS_ADDRESSES_SEED) {
+    if (chaos_has_sites(seed)) {
+        choose_layout(&dice, &config);
+    } else if (seed >= CHAOS_ADDRESSES_SEED) {
         config.has_vip = config.has_additional = config.tells_backlog = true;
         config.reader_count = (unsigned)dice_between(&dice, 1, VIP_MODELS - VIP_FIRST_READER);
         config.readers_fall_back = dice_chance(&dice, 800);

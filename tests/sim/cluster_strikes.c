@@ -439,6 +439,8 @@ const struct cluster_strike *cluster_strike_for(const struct cluster *cluster,
 {
     if (cluster->galera && !strike->calm && (!suits_galera(strike) || dice_chance(dice, 450)))
         return galera_strike_choose(dice);
+    if (cluster_has_sites(cluster) && !strike->calm && dice_chance(dice, 250))
+        return site_strike_choose(dice);
     if (cluster->config.kind != SERVER_NAMED_WAIT ||
         (strike->strike != restart_replication && strike->strike != reset_numbers))
         return strike;

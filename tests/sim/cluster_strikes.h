@@ -21,6 +21,10 @@ const struct cluster_strike *cluster_strike_for(const struct cluster *cluster,
                                                 const struct cluster_strike *strike, struct dice *dice);
 /* postgres_strikes.c */
 const struct cluster_strike *postgres_strike_choose(struct dice *dice);
+/* site_faults.c */
+const struct cluster_strike *site_strike_choose(struct dice *dice);
+/* On a cluster that is calm and redundant: the sync set stays as it is, and one more fault has the promised outcome. */
+void site_try_a_promise(struct cluster *cluster);
 void cluster_chaos_repair(struct cluster *cluster);
 
 static inline unsigned cluster_strike_any_host(const struct cluster *cluster, struct dice *dice)

@@ -18,14 +18,16 @@
 #define COUNT_OF_CLUSTER 2u   /* test_policy_random */
 #define COUNT_OF_GALERA 4u    /* test_galera_random */
 #define COUNT_OF_ADDRESSES 8u /* either of the last two, from CHAOS_ADDRESSES_SEED on */
+#define COUNT_OF_SITES 16u    /* test_policy_random, from CHAOS_SITES_SEED on */
 #define COUNT_OF_BOTH (COUNT_OF_RAFT | COUNT_OF_CLUSTER)
+#define COUNT_OF_ALL (COUNT_OF_BOTH | COUNT_OF_GALERA | COUNT_OF_ADDRESSES | COUNT_OF_SITES)
 
 /* X(NAME, name, whose) */
 #define COUNTS_LIST(X)                                                                                     \
     /* runs */                                                                                             \
-    X(SEEDS, seeds, COUNT_OF_BOTH | COUNT_OF_GALERA | COUNT_OF_ADDRESSES)                                  \
-    X(VIOLATIONS, violations, COUNT_OF_BOTH | COUNT_OF_GALERA | COUNT_OF_ADDRESSES)                        \
-    X(SIMULATED_US, simulated_us, COUNT_OF_BOTH | COUNT_OF_GALERA | COUNT_OF_ADDRESSES)                    \
+    X(SEEDS, seeds, COUNT_OF_ALL)                                                                          \
+    X(VIOLATIONS, violations, COUNT_OF_ALL)                                                                \
+    X(SIMULATED_US, simulated_us, COUNT_OF_ALL)                                                            \
     X(TOPOLOGY_1, topology_1, COUNT_OF_BOTH)                                                               \
     X(TOPOLOGY_2_ARBITER, topology_2_arbiter, COUNT_OF_BOTH | COUNT_OF_GALERA)                             \
     X(TOPOLOGY_3, topology_3, COUNT_OF_BOTH | COUNT_OF_GALERA)                                             \
@@ -158,6 +160,15 @@
     /* addresses */                                                                                        \
     X(READER_ADDRESS_TAKEN, reader_address_taken, COUNT_OF_ADDRESSES)                                      \
     X(ADDRESSES_SETTLED, addresses_settled, COUNT_OF_ADDRESSES)                                            \
+    /* sites */                                                                                            \
+    X(SITE_OFF, site_off, COUNT_OF_SITES)                                                                  \
+    X(SITE_CUT_OFF, site_cut_off, COUNT_OF_SITES)                                                          \
+    X(OWED_TO_TWO_SITES, owed_to_two_sites, COUNT_OF_SITES) /* commits that I22 speaks of */               \
+    X(IN_ONE_SITE, in_one_site, COUNT_OF_SITES)             /* others that were not in two */              \
+    X(TRIED_SWITCHOVER, tried_switchover, COUNT_OF_SITES)                                                  \
+    X(TRIED_MEMBER, tried_member, COUNT_OF_SITES)                                                          \
+    X(STAYED_IN_SITE, stayed_in_site, COUNT_OF_SITES)                                                      \
+    X(SITE_SURVIVED, site_survived, COUNT_OF_SITES)                                                        \
     /* clusters */                                                                                         \
     X(FIRST_STARTS, first_starts, COUNT_OF_CLUSTER)                                                        \
     X(FAILOVERS, failovers, COUNT_OF_CLUSTER | COUNT_OF_GALERA)                                            \

@@ -295,6 +295,12 @@ static bool do_quiet(struct policy_story *story, unsigned count, char **words)
     return true;
 }
 
+static bool do_two_sites(struct policy_story *story, unsigned count, char **words)
+{
+    cluster_check_demand_two_sites(story->cluster, strcmp(words[1], "always") == 0);
+    return count == 2;
+}
+
 static bool do_mark(struct policy_story *story, unsigned count, char **words)
 {
     (void)count, (void)words;
@@ -324,6 +330,7 @@ static const struct policy_story_command commands[] = {
     {"unset", 2, do_setting},
     {"quiet", 1, do_quiet},
     {"busy", 1, do_quiet},
+    {"two-sites", 2, do_two_sites},
     {"mark", 1, do_mark},
     {"expect", 2, policy_story_expect},
     {0},

@@ -58,6 +58,7 @@
  *   archive A fails | works
  *   rebuilds fail | work          before they have destroyed anything
  *   quiet | busy                  clients write, or not
+ *   two-sites always | if-healthy  which commits must be in two sites from now on; I22 is the second
  *   mark
  *   expect WHAT [within TIME | for TIME]
  *

@@ -328,6 +328,7 @@ void server_lose_connection(struct cluster *cluster, unsigned host)
 {
     if (!cluster->hosts[host].server->connection.up)
         return; /* a new life would cancel its dialling */
+    cluster_check_disturbed(cluster, host);
     postgres_hangs_up(cluster, host, false);
     cluster->hosts[host].server->connection.life++;
     server_end_sender(cluster, cluster->hosts[host].server->source, host);
@@ -470,6 +471,7 @@ void server_restart_replication(struct cluster *cluster, unsigned host)
 
     if (!server->configured)
         return;
+    cluster_check_disturbed(cluster, host);
     server->applier_on = false;
     if (!server->receiver_on && applied)
         thread_ended(cluster, server);

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs simulated groups and clusters under random faults: each seed once as a Raft group (test_raft_random) and once as a whole
 cluster (test_policy_random), in as many processes as there are cores. A tenth as many run as Galera clusters (test_galera_random).
-Some more of both have several addresses and reader addresses.
+Some more of both have several addresses and reader addresses, and some clusters have sites.
 
     make sim                          what `make check-full` runs
     make soak SEEDS=20000 [JOBS=2]    a new range each time, which it prints; FIRST=N repeats one
@@ -28,8 +28,8 @@ import time
 PROGRAMS = {"raft": ("tests/sim/test_raft_random", 50, 1), "cluster": ("tests/sim/test_policy_random", 10, 1),
             "galera": ("tests/sim/test_galera_random", 10, 10),
             "cluster+vips": ("tests/sim/test_policy_random", 10, 10), "galera+vips": ("tests/sim/test_galera_random", 10, 100),
-            "cluster+nosync": ("tests/sim/test_policy_random", 10, 20)}
-FIRST_SEEDS = {"": 0, "vips": 1000000, "nosync": 7000000}  # as in cluster_chaos.h
+            "cluster+nosync": ("tests/sim/test_policy_random", 10, 20), "cluster+sites": ("tests/sim/test_policy_random", 5, 20)}
+FIRST_SEEDS = {"": 0, "vips": 1000000, "nosync": 7000000, "sites": 8000000}  # as in cluster_chaos.h
 PLAIN_SEEDS = FIRST_SEEDS["vips"]  # a range that ends below this gives each program its own kind of cluster
 USUAL_SEEDS = 20000  # those below have been run often
 ENOUGH_SEEDS = 1000  # with fewer a kind may be missing by chance

@@ -18,8 +18,10 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/base/text.h"
 #include "tests/sim/agent.h"
 #include "tests/sim/cluster_check.h"
+#include "tests/sim/cluster_strikes.h"
 #include "tests/sim/fleet.h"
 
 #define FLEET_EVERY 40 /* seeds */
@@ -109,6 +111,8 @@ static void settle(struct cluster *cluster, struct chaos *chaos)
         await_redundancy(cluster);
     if (serves)
         cluster_check_addresses_settle(cluster);
+    if (serves && cluster_has_sites(cluster))
+        site_try_a_promise(cluster);
 }
 
 static void count_shape(struct cluster *cluster)
@@ -123,7 +127,8 @@ static void count_shape(struct cluster *cluster)
                                                  [7] = COUNT_TOPOLOGY_7};
 
     counts_add(&cluster->world->counts, kinds[cluster->config.kind], 1);
-    counts_add(&cluster->world->counts, topologies[cluster->data_count], 1);
+    if (!cluster_has_sites(cluster))
+        counts_add(&cluster->world->counts, topologies[cluster->data_count], 1);
 }
 
 static void take_counts(const struct cluster *cluster, struct run *run)
@@ -148,6 +153,9 @@ static void run_cluster(struct run *run)
         cluster->trace = run->trace;
     snprintf(run->shape, sizeof run->shape, "%u+%u, %s servers", config.world.data_nodes,
              config.world.arbiters, kind_names[config.kind]);
+    for (unsigned i = 0; cluster_has_sites(cluster) && i < cluster->world->node_count; i++)
+        text_append(run->shape, sizeof run->shape, "%s%.1s", i ? "" : ", sites ",
+                    world_site_name(cluster_site_of(cluster, i)));
     cluster_chaos_init(&chaos, run->seed, &run->choice, cluster);
     cluster_chaos_begin(cluster, &chaos);
     while (cluster_chaos_step(cluster, &chaos))
@@ -181,12 +189,17 @@ static void run_fleet(struct run *run)
     fleet_free(fleet);
 }
 
+static bool is_fleet(uint64_t seed)
+{
+    return seed % FLEET_EVERY == FLEET_EVERY - 1 && !chaos_has_sites(seed);
+}
+
 /* true: no violation. */
 static bool run_once(struct run *run)
 {
     memset(&run->counts, 0, sizeof run->counts);
     run->violation[0] = '\0';
-    if (run->seed % FLEET_EVERY == FLEET_EVERY - 1 && !run->mode.beyond_margin && !run->mode.volatile_commits)
+    if (is_fleet(run->seed) && !run->mode.beyond_margin && !run->mode.volatile_commits)
         run_fleet(run);
     else
         run_cluster(run);
@@ -286,8 +299,8 @@ static bool is_wanted(uint64_t seed)
 {
     const char *kind = getenv("SERVERS");
 
-    return kind == NULL || (seed % FLEET_EVERY != FLEET_EVERY - 1 &&
-                            strcmp(kind, kind_names[cluster_chaos_config(seed).kind]) == 0);
+    return kind == NULL ||
+           (!is_fleet(seed) && strcmp(kind, kind_names[cluster_chaos_config(seed).kind]) == 0);
 }
 
 static void test_seeds(void)
@@ -322,7 +335,9 @@ static void test_seeds(void)
            " rightly did not\n",
            sums.of[COUNT_SEEDS], hours, minutes > 0 ? hours / minutes : 0, sums.of[COUNT_WRITES_ACKNOWLEDGED],
            sums.of[COUNT_OPENINGS], sums.of[COUNT_SERVED], sums.of[COUNT_RIGHTLY_NOT_SERVED]);
-    counts_print_if_asked(&sums, first >= CHAOS_ADDRESSES_SEED ? COUNT_OF_ADDRESSES : COUNT_OF_CLUSTER);
+    counts_print_if_asked(&sums, chaos_has_sites(first)          ? COUNT_OF_SITES
+                                 : first >= CHAOS_ADDRESSES_SEED ? COUNT_OF_ADDRESSES
+                                                                 : COUNT_OF_CLUSTER);
     if (one || sums.of[COUNT_SEEDS] < 100)
         return;
     CU_ASSERT_TRUE(sums.of[COUNT_SERVED] > sums.of[COUNT_SEEDS] / 2); /* the faults left something to check */
