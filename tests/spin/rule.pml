@@ -30,6 +30,11 @@
  * N 3 is k = 1: servers that wait for anybody's acknowledgement (MariaDB; M = {primary, one replica} and a standby, or
  * all three: members come and go at any time, so both are here) and servers that wait for k. N 4 is k = 2.
  *
+ * SITES puts 0 and 1 in one site and the others in a second one, and begins with only those in M (agent/cluster/sites.h).
+ * Then a node outside M may be promoted, a standby elsewhere may step in at a promotion, and k is raised before the
+ * opening too. Also checked: under a committed rule with fewer than k members beside the primary, a commit is answered
+ * only when another site has it (the heart of I22); and k members of a promotion's set hold all that was told.
+ *
  * FAULT_... make one step wrong each; tests/spin/run.sh has the list, and every one must be found. */
 
 #ifndef N
@@ -52,7 +57,7 @@
 #endif
 
 /* With one election only, all replicas are alike before it: whoever is elected is called 1. */
-#if TERMS == 2
+#if TERMS == 2 && !defined(SITES)
 #define MAY_BE_ELECTED(n) (n <= 1)
 #else
 #define MAY_BE_ELECTED(n) 1
@@ -63,6 +68,17 @@
 #define COUNT(set) (((set) & 1) + (((set) >> 1) & 1) + (((set) >> 2) & 1) + (((set) >> 3) & 1))
 #define AT(n, i) log[(n) * LENGTH + (i)]
 #define GOT(p, n) got[(p) * N + (n)]
+#define BESIDE(n) ((n) < 2 -> 3 : 12) /* its site's nodes */
+#ifdef SITES
+#define HAS_SITES 1
+#else
+#define HAS_SITES 0
+#endif
+#ifdef FAULT_SPANS_WITH_K_BESIDE
+#define SPANS_SITES (COUNT(M & BESIDE(prim)) - 1 <= k && k > 0)
+#else
+#define SPANS_SITES (COUNT(M & BESIDE(prim)) - 1 < k)
+#endif
 
 #ifdef FAULT_NOT_FROZEN
 #define IS_FROZEN(n) 1
@@ -257,8 +273,8 @@ inline positions_heard(n)
     ok2 = 0
 }
 
-/* x: who stays (policy_sync_after_promotion), y: how many acknowledgements are sure (sure_holders) */
-inline sync_after(n)
+/* x: who stays, of those `among` (gather_sync_set); y: how many acknowledgements are sure (sure_holders) */
+inline gather(n, among, steps_in)
 {
     x = BIT(n);
     c = 0;
@@ -266,7 +282,7 @@ inline sync_after(n)
     do
     :: m < N ->
         if
-        :: m != n && HAS(M, m) && up[m] && IS_FROZEN(m) && HAS(inc, m) ->
+        :: m != n && HAS(among, m) && HAS(M, m) && up[m] && IS_FROZEN(m) && HAS(inc, m) ->
             holds(n, m);
             if
             :: ok ->
@@ -275,6 +291,22 @@ inline sync_after(n)
                 c = c + ok
             :: else
             fi
+        :: else
+        fi;
+        m++
+    :: else -> break
+    od;
+    m = 0;
+    do
+    :: m < N && steps_in && x == BIT(n) ->
+        if
+        :: HAS(among, m) && !HAS(M, m) && up[m] && IS_FROZEN(m) ->
+            holds(n, m);
+#ifndef FAULT_STEPS_IN_BEHIND
+            ok = ok && size[m] == size[n];
+#endif
+            x = (ok -> x | BIT(m) : x);
+            c = c + ok
         :: else
         fi;
         m++
@@ -297,6 +329,27 @@ inline sync_after(n)
     y = (y > k -> k : y);
     y = (y > COUNT(x) - 1 -> COUNT(x) - 1 : y);
     x = (y == 0 -> BIT(n) : x)
+}
+
+/* policy_sync_after_promotion */
+inline sync_after(n)
+{
+#ifdef SITES
+    gather(n, (15 & ~BESIDE(n)), 1);
+    if
+    :: y == 0 -> gather(n, 15, 0)
+    :: else
+    fi;
+    c = 0;
+    m = 0;
+    do
+    :: m < N -> c = c + (m != n && HAS(x, m) && size[m] >= told_len); m++
+    :: else -> break
+    od;
+    assert(c >= y && size[n] >= told_len)
+#else
+    gather(n, 15, 0)
+#endif
 }
 
 #define MAY_CHANGE (!change && changes < CHANGES)
@@ -330,6 +383,15 @@ proctype node(byte n)
         od;
         if
         :: c >= waits[n] ->
+#ifdef SITES
+            c = 0;
+            m = 0;
+            do
+            :: m < N -> c = c + (!HAS(BESIDE(n), m) && GOT(n, m) > answered[n]); m++
+            :: else -> break
+            od;
+            assert(c > 0 || open[n] != epoch || !SPANS_SITES);         /* I22 */
+#endif
             answered[n]++;
             assert(open[n] >= newest_open || answered[n] <= told_len); /* I3 */
             tell(n, answered[n])                                       /* I4 */
@@ -450,20 +512,25 @@ proctype node(byte n)
     /* ---- take over ---- */
     :: d_step { /* PROMOTE */
         leader == n && believes[n] == term && !pending && epoch < term && up[n] && !open[n] && IS_FROZEN(n) &&
-            HAS(M, n) ->
+            (HAS(M, n) || (HAS_SITES && k > 0)) ->
         holds_record(n, epoch);
 #ifdef FAULT_NO_RECORD
         ok = 1;
 #endif
         ok2 = ok || !opened;
         if
-        :: ok2 && (n == prim || HAS(inc, n)) -> ok2 = 1
+        :: ok2 && (n == prim || HAS(inc, n) || !HAS(M, n)) -> ok2 = 1
         :: ok2 && OLD_IS_FENCED -> holds(n, prim); ok2 = ok
         :: else -> ok2 = 0
         fi;
         if
         :: ok2 ->
             positions_heard(n);
+#ifdef FAULT_NEIGHBOUR_UNHEARD
+            ok = ok || !HAS(M, n);
+#else
+            ok = ok && (HAS(M, n) || x >= y); /* holds_what_others_represent */
+#endif
             if
             :: ok ->
                 kept[n] = size[n]; /* drained: all that it received is applied */
@@ -587,7 +654,7 @@ proctype node(byte n)
 #endif
        }
     :: atomic { /* FIRST, 1: tell the database */
-        SERVES(n) && opened && open[n] && k == 0 && MAY_CHANGE && waits[n] == 0 ->
+        SERVES(n) && opened && (open[n] || HAS_SITES) && k == 0 && MAY_CHANGE && waits[n] == 0 ->
         select(s : 0 .. N - 1);
         if
         :: s != n && up[s] && source[s] == epoch ->
@@ -669,7 +736,7 @@ proctype node(byte n)
 
 init {
     d_step {
-        M = BIT(N) - 1;
+        M = BIT(N) - 1 - 2 * HAS_SITES;
         k = N / 2;
         inc = M;
         who[1] = 1;
