@@ -136,10 +136,19 @@ static const struct policy_node *old_primary_instead(const struct policy_input *
     return old;
 }
 
-/* The others' positions say more than the elections did: they are waited for, for a moment. true: one is. */
-static bool awaits_positions(const struct policy_input *input, struct policy_output *output)
+/* From when a better successor is waited for. The primary's neighbour qualifies only once it has heard this node's
+ * frozen position, and a freeze can take longer than that wait. */
+static uint64_t choosing_since_us(const struct policy_tracker *tracker, const struct policy_input *input)
 {
-    uint64_t until_us = input->raft->leader_since_us + input->settings.election_us / 4;
+    return input->state->placements.count && tracker->frozen_us ? tracker->frozen_us
+                                                                : input->raft->leader_since_us;
+}
+
+/* The others' positions say more than the elections did: they are waited for, for a moment. true: one is. */
+static bool awaits_positions(const struct policy_tracker *tracker, const struct policy_input *input,
+                             struct policy_output *output)
+{
+    uint64_t until_us = choosing_since_us(tracker, input) + input->settings.election_us / 4;
     const struct policy_node *late = policy_awaited(input);
 
     if (!late || input->now_us >= until_us || input->state->force.id)
@@ -203,7 +212,8 @@ static const struct policy_node *who_need_not_catch_up(const struct policy_input
  * old primary where the positions that are needed do not come, or where two replicas lack each other's own
  * writes. The one holds more than this node, the other one can be promoted at once, and nobody's position
  * moves before a promotion: the leadership does not go round in circles. */
-static bool positions_suffice(const struct policy_input *input, struct policy_output *output)
+static bool positions_suffice(const struct policy_tracker *tracker, const struct policy_input *input,
+                              struct policy_output *output)
 {
     const struct policy_node *other = NULL;
     char why[POLICY_WHY_BYTES] = "";
@@ -215,7 +225,7 @@ static bool positions_suffice(const struct policy_input *input, struct policy_ou
         other = nothing_is_lost_with(input);
     if (heard && !other && !input->state->force.id)
         other = who_need_not_catch_up(input);
-    if (heard && !other)
+    if (heard && !other && input->now_us < choosing_since_us(tracker, input) + input->settings.election_us)
         other = policy_preferred(input);
     if (heard && !other)
         return true;
@@ -267,7 +277,7 @@ static void take_over_as_primary(struct policy_tracker *tracker, const struct po
                         (policy_paused_here(input) && (!input->db || policy_may_be_open_unseen(input->db)));
     if (policy_pause_forbids(input, output, policy_promotable))
         return;
-    if (awaits_positions(input, output) || awaits_freezing(input, output))
+    if (awaits_positions(tracker, input, output) || awaits_freezing(input, output))
         return;
     if (!output->promotable || (state->force.id && state->force.node != input->self->id)) {
         lead_for_others(tracker, input, output);
@@ -293,7 +303,7 @@ static void take_over_as_primary(struct policy_tracker *tracker, const struct po
         let_old_primary_go_before(input, output);
         return;
     }
-    if (!positions_suffice(input, output))
+    if (!positions_suffice(tracker, input, output))
         return;
     /* The position that is counted must be the end of the log: what a fence reports itself still shows it as
      * it was before, and who is not frozen yet may have acknowledged more. */

@@ -14,9 +14,7 @@ const struct policy_node *policy_preferred(const struct policy_input *input)
     char why[POLICY_WHY_BYTES];
 
     if (state->primary.node == input->self->id || state->force.id ||
-        state->switchover.to == input->self->id ||
-        input->raft->term > state->primary.epoch + PREFERRED_TERMS ||
-        input->now_us >= input->raft->leader_since_us + input->settings.election_us)
+        state->switchover.to == input->self->id || input->raft->term > state->primary.epoch + PREFERRED_TERMS)
         return NULL;
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
