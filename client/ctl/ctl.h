@@ -116,6 +116,12 @@ void members_print(const struct ctl *ctl, const Mha__StatusReply *status); /* ct
  * `accepted`: the operator said so already; else how to say it. ctl_failover.c */
 void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, const char *to,
                       const char *lacks, bool accepted);
+/* --to, or --to-site in the form that a request has it; "": neither. CTL_USAGE: why is on ctl->err.
+ * ctl_switchover.c */
+#define CTL_TARGET_BYTES 256
+struct command_line;
+enum ctl_exit ctl_read_target(const struct ctl *ctl, const struct command_line *line,
+                              char to[CTL_TARGET_BYTES]);
 /* On a terminal: asks for the node's name to be typed. false: it was not, or there is nobody to ask; why is
  * on ctl->err. */
 bool failover_confirm(struct ctl *ctl, const char *to);                  /* ctl_failover.c */

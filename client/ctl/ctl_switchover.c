@@ -1,4 +1,5 @@
 #include "client/ctl/verbs.h"
+#include "common/base/site.h"
 
 /* Beyond the time that the stop of writes may take: the preflight, the hooks (30 s), election,
  * promotion, the address, the reply. */
@@ -37,6 +38,18 @@ static enum ctl_exit show_outcome(struct ctl *ctl, const Mha__ControlReply *repl
     return result == CTL_OK && refused ? CTL_REFUSED : result;
 }
 
+enum ctl_exit ctl_read_target(const struct ctl *ctl, const struct command_line *line,
+                              char to[CTL_TARGET_BYTES])
+{
+    bool by_site = option_is_given(line, "to-site");
+
+    if (by_site && option_is_given(line, "to"))
+        return ctl_fail(ctl, CTL_USAGE, "mhactl %s: give either --to or --to-site\n", line->usage->name);
+    snprintf(to, CTL_TARGET_BYTES, "%s%s", by_site ? SITE_AS_TARGET : "",
+             option_text(line, by_site ? "to-site" : "to"));
+    return CTL_OK;
+}
+
 static enum ctl_exit switch_primary(struct ctl *ctl, const struct command_line *line)
 {
     Mha__SwitchoverRequest switchover = MHA__SWITCHOVER_REQUEST__INIT;
@@ -44,11 +57,14 @@ static enum ctl_exit switch_primary(struct ctl *ctl, const struct command_line *
     uint32_t timeout_ms = ctl_option_ms(line, "timeout");
     uint32_t wait_ms = SWITCHOVER_MS + SWITCHOVER_EXTRA_MS;
     Mha__ControlReply *reply;
-    enum ctl_exit result;
+    char to[CTL_TARGET_BYTES];
+    enum ctl_exit result = ctl_read_target(ctl, line, to);
 
+    if (result != CTL_OK)
+        return result;
     if (timeout_ms + SWITCHOVER_EXTRA_MS > wait_ms)
         wait_ms = timeout_ms + SWITCHOVER_EXTRA_MS;
-    switchover.to = option_text(line, "to");
+    switchover.to = to;
     switchover.timeout_ms = timeout_ms;
     switchover.check = option_is_given(line, "check");
     result = ctl_ask_whole(ctl, &switchover.base, wait_ms, &reply);
@@ -61,6 +77,7 @@ static enum ctl_exit switch_primary(struct ctl *ctl, const struct command_line *
 static const struct usage_option options[] = {
     {"to", "NODE", .help = "the new primary; default: the best candidate", .alias = "candidate",
      .offers = OFFER_NODES},
+    {"to-site", "SITE", .help = "instead of --to: the best candidate in that site"},
     {"timeout", "MS",
      .help = "give up if writes have stopped for this long; default: the setting switchover_timeout_ms",
      .check = ctl_check_ms},
@@ -72,6 +89,6 @@ static const struct usage usage = {
     .name = "switchover",
     .purpose = "move the primary without losing data",
     .options = options,
-    .examples = {"switchover --check", "switchover --to db2"},
+    .examples = {"switchover --check", "switchover --to db2", "switchover --to-site west"},
 };
 const struct ctl_verb ctl_switchover = {&usage, VERB_ASKS, .run = switch_primary};

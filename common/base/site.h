@@ -6,6 +6,8 @@
 #include <string.h>
 
 #define SITE_NAME_BYTES 64
+/* Before a site's name, where a request names a node. No node is called so, and an older agent says just that. */
+#define SITE_AS_TARGET "site "
 
 struct site {
     char name[SITE_NAME_BYTES]; /* "": not known */

@@ -141,16 +141,12 @@ static struct bufferevent *dial_hooks(const struct switchover_hooks *hooks, cons
 /* With the target by name: it is the one that the hooks hear of. */
 static Mha__ControlRequest *copy_with_target(const Mha__ControlRequest *asked, const char *to)
 {
-    Mha__ControlRequest *result = message_copy(&asked->base);
+    Mha__SwitchoverRequest switchover = *asked->switchover;
+    Mha__ControlRequest request = *asked;
 
-    if (result && !result->switchover->to[0])
-        result->switchover->to = strdup(to);
-    if (result && !result->switchover->to) {
-        result->switchover->to = (char *)protobuf_c_empty_string;
-        mha__control_request__free_unpacked(result, NULL);
-        result = NULL;
-    }
-    return result;
+    switchover.to = (char *)to;
+    request.switchover = &switchover;
+    return message_copy(&request.base);
 }
 
 void switchover_hooks_ask(struct switchover_hooks *hooks, const struct requester *asked_by,

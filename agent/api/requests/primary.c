@@ -5,6 +5,7 @@
 #include "agent/api/parts.h"
 #include "agent/api/requests/table.h"
 #include "agent/cluster/mode.h"
+#include "agent/cluster/site_requests.h"
 #include "common/base/clock.h"
 
 /* As this node's status would say it: the primary's own report has come here, and says that it is open and
@@ -114,9 +115,11 @@ static uint64_t switchover_length_us(const struct agent *agent, const Mha__Contr
 static bool judge_switchover(struct agent *agent, const char *to, uint64_t length_us, struct proposal *out)
 {
     const struct policy_input *input = &agent->step.input;
+    const char *site = text_after(to, SITE_AS_TARGET);
     uint64_t node;
 
-    if (!proposal_find_node(out, agent, to, &node))
+    if (site ? !policy_choose_in_site(input, site, &node, out->error, sizeof out->error)
+             : !proposal_find_node(out, agent, to, &node))
         return false;
     out->traced = (struct policy_request){.kind = POLICY_REQUEST_SWITCHOVER, .node = node, .us = length_us};
     return policy_mode(input)->request_switchover(input, node, length_us, &out->command, out->error,
