@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/cluster/level.h"
+#include "agent/join/site.h"
 #include "common/base/config.h"
 #include "common/group/membership.h"
 #include "common/net/invitation.h"
@@ -261,7 +262,8 @@ static bool judge_place(const struct admission *admission, const struct admissio
         return judge_clash(cluster, leaving, asked, error) &&
                judge_room(cluster, leaving, asked->arbiter, error);
     /* An interrupted replacement leaves an even number. Otherwise the line was run on the wrong host. */
-    if (place->predecessor && cluster->count <= admission->members_before && cluster->count % 2 == 1)
+    if (place->predecessor && cluster->count <= admission->members_before &&
+        join_count_near(cluster) % 2 == 1)
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "%s is a member already, so it cannot replace %s; run this on the new host", asked->name,
                  place->predecessor->name);
@@ -287,7 +289,7 @@ bool admission_replace(struct admission *admission, const struct admission_clust
                            "%s cannot invite its own replacement; run this on a %s that stays", name,
                            name_host(cluster));
     /* With an even number, the new host may be among the members already. */
-    if (cluster->count % 2 == 1 &&
+    if (join_count_near(cluster) % 2 == 1 &&
         !judge_room(cluster, goes_first(member, admission->arbiter) ? member : NULL, admission->arbiter,
                     error))
         return false;
@@ -304,12 +306,18 @@ bool admission_judge(struct admission *admission, const struct admission_cluster
     char host[GROUP_ADDRESS_BYTES];
     unsigned port;
     const struct admission_place place = admission_find_place(admission, cluster, asked);
+    struct site site = admission->site;
 
     if (!config_parse_address(from, host, sizeof host, &port))
         snprintf(host, sizeof host, "%s", from);
     if (!judge_code(admission, cluster, asked, host, now_us, error) || !judge_host(cluster, asked, error) ||
         !judge_place(admission, cluster, &place, asked, error))
         return false;
+    /* Afterwards it is in the host's file, and the predecessor may be gone. */
+    if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS &&
+        !join_choose_site(cluster, &place, asked, &site, error))
+        return false;
+    admission->site = site;
     if (place.predecessor)
         snprintf(admission->replaces, sizeof admission->replaces, "%s", place.predecessor->name);
     admission->asked_us = now_us;

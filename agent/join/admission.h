@@ -35,6 +35,7 @@ struct admission {
     uint64_t replaces_id;            /* the member that the code names; 0: none */
     char replaces[GROUP_NAME_BYTES]; /* the predecessor; "": none */
     unsigned members_before;         /* when the code was made */
+    struct site site;                /* the host's, once it has asked for the settings */
 };
 
 /* What there is already. */
@@ -50,7 +51,7 @@ struct admission_cluster {
     unsigned level;   /* the feature level in force */
     uint64_t primary; /* the present one, or the last; 0: none yet */
     unsigned count;
-    const struct group_member *members;
+    const struct group_member *members; /* each with its last known site */
 };
 
 /* Makes the code one that replaces the member `name`. false: `error` says why it cannot be. */

@@ -8,6 +8,7 @@
 
 #include "agent/api/api.h"
 #include "agent/api/requests/table.h"
+#include "agent/join/site.h"
 #include "agent/join/steps.h"
 #include "common/base/clock.h"
 #include "common/base/ip_address.h"
@@ -155,10 +156,11 @@ static void leave_out_node(Mha__JoinReply *reply, const char *name)
     reply->n_nodes = kept;
 }
 
-static void give_settings(const struct invited *invited, struct net_conn *conn, struct admission_place place,
-                          bool full_key)
+static void give_settings(const struct invited *invited, struct net_conn *conn,
+                          const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
 {
     const struct admission *admission = &invited->admission;
+    const struct admission_place place = admission_find_place(admission, cluster, asked);
     Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
     struct join_settings *settings;
 
@@ -169,7 +171,7 @@ static void give_settings(const struct invited *invited, struct net_conn *conn, 
                     false);
         return;
     }
-    settings = join_settings_new(invited->join->agent, admission->arbiter, full_key, &reply);
+    settings = join_settings_new(invited->join->agent, admission, cluster, asked, &reply);
     if (!settings) {
         answer_text(conn, "the agent is out of memory", true);
         return;
@@ -180,7 +182,7 @@ static void give_settings(const struct invited *invited, struct net_conn *conn, 
         bool queue_only = invited->join->agent->settings->database.kind->queue_only;
 
         log_notice("%s (%s) gets the %s key%s, by a code for %s", admission->name, admission->host,
-                   full_key ? "cluster's" : "arbiter's",
+                   admission_gives_full_key(admission, cluster, asked) ? "cluster's" : "arbiter's",
                    admission->arbiter || queue_only ? "" : " and passwords",
                    admission->arbiter ? "an arbiter"
                    : queue_only       ? "a queue host"
@@ -417,6 +419,8 @@ static struct admission_cluster describe_cluster(struct agent *agent,
     agent_gather(agent);
     for (unsigned i = 0; i < cluster.count; i++) {
         group_member_at(agent->group, i, &members[i]);
+        if (!members[i].site)
+            members[i].site = placements_find(&agent->state.placements, members[i].name);
         cluster.arbiter_key |= members[i].arbiter && members[i].calls &&
                                !group_member_has_full_key(agent->group, members[i].name);
     }
@@ -440,8 +444,7 @@ static void take_question(struct invited *invited, struct net_conn *conn, const 
                         agent_member_named(invited->join->agent, asked->name, &namesake) && !namesake.self &&
                         strcmp(namesake.address, asked->address) != 0);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS) {
-        give_settings(invited, conn, admission_find_place(admission, &cluster, asked),
-                      admission_gives_full_key(admission, &cluster, asked));
+        give_settings(invited, conn, &cluster, asked);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_ENTER) {
         admit_host(invited, conn, &cluster, asked);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER) {
@@ -524,6 +527,22 @@ static enum error_code open_code(struct invited *invited, char text[INVITATION_T
     return failed;
 }
 
+/* The invitation points into `sites` and the cluster's members. */
+static void describe_sites(const struct admission *admission, const struct admission_cluster *cluster,
+                           char sites[JOIN_SITES_BYTES], Mha__Invitation *out)
+{
+    join_list_sites(cluster, sites);
+    out->sites = sites;
+    for (unsigned i = 0; i < cluster->count; i++) {
+        const struct site *site = join_inherited_site(&cluster->members[i], admission->arbiter);
+
+        if (strcmp(cluster->members[i].name, admission->replaces) != 0)
+            continue;
+        out->site = (char *)site->name;
+        out->distant = site->distant;
+    }
+}
+
 void join_invite(struct join *join, const struct requester *requester, const Mha__InviteRequest *asked)
 {
     struct agent *agent = join->agent;
@@ -534,7 +553,7 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
         .arbiter = asked->arbiter, .full_key = asked->full_key, .begun_us = clock_now_us()};
     struct group_member members[GROUP_TOLD_MAX];
     const struct admission_cluster cluster = describe_cluster(agent, members);
-    char error[ADMISSION_TEXT_BYTES];
+    char error[ADMISSION_TEXT_BYTES], sites[JOIN_SITES_BYTES];
     struct invited *invited;
     struct error err;
 
@@ -579,6 +598,7 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
         return;
     }
     forget_old(join); /* sets the timer */
+    describe_sites(&admission, &cluster, sites, &invitation);
     invitation.code = text;
     invitation.replaces = admission.replaces;
     invitation.no_database = cluster.queue_only;

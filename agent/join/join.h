@@ -12,7 +12,7 @@
 #include "agent/api/check/check.h"
 #include "agent/api/forward.h"
 #include "agent/api/requester.h"
-#include "join.pb-c.h"
+#include "agent/join/admission.h"
 
 #define JOIN_CODES_MAX 16
 #define JOIN_REQUEST_BYTES_MAX 4096
@@ -29,8 +29,9 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
 
 /* What a new host is to be set up with. In memory of its own, with secrets: join_settings_free. */
 struct join_settings;
-struct join_settings *join_settings_new(struct agent *agent, bool arbiter, bool full_key,
-                                        Mha__JoinReply *reply);
+struct join_settings *join_settings_new(struct agent *agent, const struct admission *admission,
+                                        const struct admission_cluster *cluster,
+                                        const Mha__JoinRequest *asked, Mha__JoinReply *reply);
 void join_settings_free(struct join_settings *settings);
 
 #endif

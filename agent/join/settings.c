@@ -30,6 +30,7 @@ struct join_settings {
     struct group_member members[GROUP_TOLD_MAX];
     Mha__JoinNode nodes[GROUP_TOLD_MAX];
     Mha__JoinNode *node_pointers[GROUP_TOLD_MAX];
+    char without_site[GROUP_TOLD_MAX * (GROUP_NAME_BYTES + 2)];
     Mha__JoinGalera galera;
     char description[GALERA_DESCRIPTION_BYTES];
     char certificate[GALERA_CERTIFICATE_BYTES];
@@ -146,36 +147,91 @@ static void add_members(struct join_settings *all, const struct agent *agent, Mh
     }
 }
 
-/* In the order of agent->addresses. */
-static void add_vip(struct join_settings *all, const struct agent *agent, const char *address, bool reader)
+static void add_site(struct join_settings *all, const struct admission *admission,
+                     const struct admission_cluster *cluster, Mha__JoinReply *reply)
 {
-    unsigned i = all->vip_count++;
-    const struct vip_state *state = i < agent->address_count ? vip_get_state(agent->addresses[i].vip) : NULL;
-    Mha__JoinVip *vip = all->vip_pointers[i] = &all->vips[i];
+    unsigned data = 0;
 
+    for (const struct group_member *it = cluster->members; it < cluster->members + cluster->count; it++) {
+        data += !it->arbiter;
+        if (!it->site->name[0] && strcmp(it->name, admission->name) != 0 &&
+            strcmp(it->name, admission->replaces) != 0)
+            text_append(all->without_site, sizeof all->without_site, "%s%s", all->without_site[0] ? ", " : "",
+                        it->name);
+    }
+    reply->site = (char *)admission->site.name;
+    reply->distant = admission->site.distant;
+    reply->without_site = all->without_site;
+    /* A lone database host reaches the newest level within seconds. */
+    reply->heeds_sites = cluster->level >= LEVEL_DOUBT || data == 1;
+}
+
+static void add_vip(struct join_settings *all, const char *address, const Mha__VipState *state, bool reader)
+{
+    unsigned i = all->vip_count;
+    Mha__JoinVip *vip = &all->vips[i];
+
+    if (i == VIP_ADDRESSES_MAX)
+        return;
+    all->vip_pointers[all->vip_count++] = vip;
     mha__join_vip__init(vip);
     vip->address = all->vip_texts[i];
     vip->reader = reader;
-    vip->routed = state && strcmp(state->interface, "lo") == 0;
+    vip->routed = strcmp(state->interface, "lo") == 0;
     snprintf(vip->address, sizeof all->vip_texts[i], "%s", address);
-    if (state && state->prefix_length)
+    if (state->prefix_length)
         text_append(vip->address, sizeof all->vip_texts[i], "/%u", state->prefix_length);
 }
 
-static void add_vips(struct join_settings *all, const struct agent *agent, Mha__JoinReply *reply)
+/* Whose addresses the host gets: those of a host in its site, by its last report, or else this one's. */
+static const struct policy_node *find_model(const struct policy_input *input,
+                                            const struct admission *admission,
+                                            const struct admission_cluster *cluster, bool *stays)
 {
-    const struct vip_settings *vips = &agent->settings->vips;
-    bool changing = cluster_vip_awaits(&agent->state.vip, group_id(agent->group));
+    const struct policy_node *model = input->self;
+    unsigned best = 0;
 
-    add_vip(all, agent, changing ? agent->state.vip.address : agent->settings->vip_address, false);
-    for (unsigned i = 0; i < vips->additional.count; i++)
-        add_vip(all, agent, vips->additional.addresses[i], false);
-    for (unsigned i = 0; i < vips->readers.count; i++)
-        add_vip(all, agent, vips->readers.addresses[i], true);
+    *stays = false;
+    for (const struct group_member *it = cluster->members; it < cluster->members + cluster->count; it++) {
+        const struct policy_node *node = policy_find_named(input, it->name);
+        bool leaves = strcmp(it->name, admission->replaces) == 0;
+
+        if (!site_is_shared(it->site, &admission->site) || !node || !node->report || !node->report->vip)
+            continue;
+        unsigned rank = 1 + 2 * !leaves + policy_node_reachable(input, node);
+        if (rank <= best)
+            continue;
+        best = rank;
+        model = node;
+        *stays = !leaves;
+    }
+    return model;
+}
+
+static void add_vips(struct join_settings *all, const struct agent *agent, const struct admission *admission,
+                     const struct admission_cluster *cluster, Mha__JoinReply *reply)
+{
+    bool stays;
+    const struct policy_node *model = find_model(&agent->step.input, admission, cluster, &stays);
+    const Mha__VipState *vip = model && model->report ? model->report->vip : NULL;
+
+    if (!vip && agent->vip) {
+        reply->error = (char *)"its agent has just started";
+        reply->again = true;
+    }
+    if (!vip)
+        return;
+    add_vip(all, cluster_vip_awaits(&agent->state.vip, model->id) ? agent->state.vip.address : vip->address,
+            vip, false);
+    for (size_t i = 0; i < vip->n_additional; i++)
+        add_vip(all, vip->additional[i]->address, vip->additional[i], false);
+    for (size_t i = 0; i < vip->n_readers; i++)
+        add_vip(all, vip->readers[i]->address, vip->readers[i], true);
     reply->vip = all->vips[0].address;
     reply->vip_routed = all->vips[0].routed;
     reply->other_vips = all->vip_pointers + 1;
     reply->n_other_vips = all->vip_count - 1;
+    reply->vips_of_site = stays;
 }
 
 static ProtobufCBinaryData read_file(const char *path, char *buffer, size_t size)
@@ -239,16 +295,18 @@ static void add_key(struct join_settings *all, const struct agent *agent, bool f
     OPENSSL_cleanse(&line, sizeof line);
 }
 
-struct join_settings *join_settings_new(struct agent *agent, bool arbiter, bool full_key,
-                                        Mha__JoinReply *reply)
+struct join_settings *join_settings_new(struct agent *agent, const struct admission *admission,
+                                        const struct admission_cluster *cluster,
+                                        const Mha__JoinRequest *asked, Mha__JoinReply *reply)
 {
+    const bool arbiter = admission->arbiter;
     const struct agent_settings *settings = agent->settings;
     struct join_settings *all = calloc(1, sizeof *all);
     Mha__BackupState backup;
 
     if (!all)
         return NULL;
-    add_key(all, agent, full_key);
+    add_key(all, agent, admission_gives_full_key(admission, cluster, asked));
     reply->cluster = (char *)settings->group.cluster;
     reply->key = all->key;
     reply->gives_services = true;
@@ -257,11 +315,12 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, bool 
         backups_state(agent->backups, agent->step.input.self, &backup))
         reply->backups = backup.repository;
     add_members(all, agent, reply);
+    add_site(all, admission, cluster, reply);
     add_times(all, &settings->group);
     if (settings->database.kind->galera)
         add_galera(all, agent, reply);
     if (!arbiter) {
-        add_vips(all, agent, reply);
+        add_vips(all, agent, admission, cluster, reply);
         reply->server_kind = (char *)settings->database.kind->name;
         add_inherited(all, settings, reply);
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/join/site.h"
 #include "common/status/status.h"
 
 #define CAUGHT_UP_MS 2000
@@ -76,7 +77,7 @@ void join_next_to_take_over(const struct admission *admission, const struct admi
         snprintf(out->text, sizeof out->text, "%s stays until another replica has caught up", old->name);
     else if (old)
         set_member_change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, old->name, true);
-    else if (cluster->count >= 3 && !status_bears_a_failure(status, why, sizeof why))
+    else if (join_count_near(cluster) >= 3 && !status_bears_a_failure(status, why, sizeof why))
         snprintf(out->text, sizeof out->text, "the cluster is not redundant yet: %s", why);
     else
         out->what = JOIN_NEXT_DONE;

@@ -1,10 +1,11 @@
 #include <string.h>
 
 #include "client/ctl/verbs.h"
+#include "client/setup/site.h"
 #include "common/base/shell.h"
 #include "common/status/galera.h"
 
-#define INVITE_COMMAND_BYTES 400
+#define INVITE_COMMAND_BYTES 500
 
 /* Asks for a code for one new host. `command`: what is to be typed there, with the code in it. The reply is
  * the caller's, as with ctl_ask. */
@@ -35,6 +36,10 @@ static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, bool full_key
              : (*reply)->invitation->no_database ? " --no-database"
                                                  : "");
     text_free(&host);
+    if ((*reply)->invitation->sites[0])
+        text_append(command, INVITE_COMMAND_BYTES, " --site %s%s",
+                    (*reply)->invitation->site[0] ? (*reply)->invitation->site : SITE_PLACEHOLDER,
+                    (*reply)->invitation->distant ? " --distant" : "");
     return CTL_OK;
 }
 
@@ -47,7 +52,8 @@ static enum ctl_exit print_missing(struct ctl *ctl, bool arbiter, const char *wh
     if (result != CTL_OK)
         return result;
     /* Nothing follows the command: behind a comment, a --dry-run that somebody adds would be lost. */
-    fprintf(ctl->out, "    # %s\n    %s\n", where, command);
+    fprintf(ctl->out, "    # %s%s\n    %s\n", where,
+            reply->invitation->sites[0] ? ", with its site as " SITE_PLACEHOLDER : "", command);
     explicit_bzero(command, sizeof command);
     control_client_reply_free(reply);
     return CTL_OK;
@@ -81,11 +87,12 @@ enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *
     unsigned data = 0, arbiters = 0, servers = count_galera_servers(status);
     enum ctl_exit result = CTL_OK;
 
-    for (size_t i = 0; i < status->n_nodes; i++)
-        if (status->nodes[i]->kind == MHA__MEMBER_KIND__MEMBER_ARBITER)
-            arbiters++;
-        else
-            data++;
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        bool is_arbiter = status->nodes[i]->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
+
+        arbiters += is_arbiter;
+        data += !is_arbiter && !join_is_far(status, status->nodes[i]);
+    }
     if (servers > 2 && servers > data)
         return print_unmanaged(ctl, servers - data);
     if (data >= 2 && (arbiters || data > 2))
@@ -130,6 +137,9 @@ static enum ctl_exit invite_host(struct ctl *ctl, const struct command_line *lin
                 : reply->invitation->no_database ? ""
                                                  : "database ",
                 reply->invitation->valid_s / 60, command);
+    if (!ctl->json && reply->invitation->sites[0] && !reply->invitation->site[0])
+        fprintf(ctl->out, SITE_PLACEHOLDER " is the site where that host stands: %s, or a new one.\n",
+                reply->invitation->sites);
     if (replace && !ctl->json)
         fprintf(ctl->out, "That host replaces %s. Nothing changes until then.\n", replace);
     if (replace && !ctl->json && !arbiter && !reply->invitation->no_database)

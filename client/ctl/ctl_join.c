@@ -75,6 +75,8 @@ static enum ctl_exit set_up_host(struct joining *joining)
 
     if (failed == ERR_OK && joining->arbiter)
         return set_up_arbiter(joining, &err) ? join_fail(joining, &err) : CTL_OK;
+    if (failed == ERR_OK && !joining->here.agent_configured)
+        failed = setup_check_free(&joining->spec, &err);
     if (failed == ERR_OK)
         failed = tls_choose(&joining->spec, &joining->here, &joining->tls, &err);
     if (failed == ERR_OK && joining->source.from)
@@ -129,6 +131,7 @@ static enum ctl_exit enter_and_seed(const struct joining *joining)
 
 static enum ctl_exit enter_with_code(struct joining *joining)
 {
+    const struct site *site = &joining->spec.site;
     enum ctl_exit result = CTL_OK;
     char pending[SETUP_NAME_BYTES];
     struct error err;
@@ -136,6 +139,9 @@ static enum ctl_exit enter_with_code(struct joining *joining)
     join_note_find_predecessor(joining, pending);
     if (joining->replaces[0])
         fprintf(joining->ctl->err, "This host will replace the member %s.\n", joining->replaces);
+    if (site->name[0])
+        fprintf(joining->ctl->err, "This host is in the %ssite %s.\n", site->distant ? "distant " : "",
+                site->name);
     if (joining->spec.galera.on)
         result = gather_galera(joining);
     if (result == CTL_OK)
@@ -179,7 +185,8 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
 
     outcome_add(ctl, json_pack("{s:[]}", "not_brought"));
     if (join_take_code(&joining, line, &err) != ERR_OK ||
-        (no_database && queue_check_options(line, ARGV("keep-settings"), &err) != ERR_OK) ||
+        (no_database && queue_check_options(line, ARGV("keep-settings", "reader-vip"), &err) != ERR_OK) ||
+        join_read_site(&joining, line, &err) != ERR_OK ||
         source_check_options(&joining.source, &err) != ERR_OK ||
         tls_read_options(line, &joining.tls, &err) != ERR_OK)
         return ctl_fail(ctl, CTL_USAGE, "mhactl join: %s\n", err.text);
@@ -193,6 +200,8 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
     result = gather_local(&joining);
     if (result == CTL_OK)
         result = join_get_settings(&joining);
+    if (result == CTL_OK && join_compare_site(&joining, &err) != ERR_OK)
+        result = join_fail(&joining, &err);
     if (result == CTL_OK && !joining.is_member)
         result = enter_with_code(&joining);
     if (result == CTL_OK && joining.dry_run)
@@ -220,6 +229,13 @@ static const struct usage_option options[] = {
     {"arbiter", .help = "join as an arbiter, which votes but holds no data"},
     {"node", "NAME", .help = "this node's name; default: the host's, up to the first dot"},
     {"address", "ADDRESS", .help = "where the other members reach this host, with or without :PORT"},
+    {"site", "NAME", .help = "where this host stands; needed if the cluster has sites"},
+    {"distant", .help = "that site is far away: its hosts neither vote nor acknowledge commits"},
+    {"vip", "ADDRESS",
+     .help = "for the first host of a site: an unused address at which clients reach the primary there",
+     .repeats = true},
+    {"reader-vip", "ADDRESS", .help = "with --vip: an unused address at which clients read in that site",
+     .repeats = true},
     {"interface", "[ADDRESS=]NAME",
      .help = "the interface of that virtual IP, or of all the rest; default: the one that has its subnet",
      .repeats = true, .offers = OFFER_INTERFACES},
@@ -242,6 +258,6 @@ static const struct usage usage = {
     .words = {{.value = "HOST", .help = "the host where the code was created"}},
     .lacking = "first name the host that created the code: mhactl join HOST --code CODE",
     .options = options,
-    .examples = {"join 192.0.2.1 --code CODE"},
+    .examples = {"join 192.0.2.1 --code CODE", "join 192.0.2.1 --code CODE --site west --vip 198.51.100.10"},
 };
 const struct ctl_verb ctl_join = {&usage, VERB_LOCAL, .run = run_join};

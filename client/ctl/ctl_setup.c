@@ -11,6 +11,7 @@
 #include "client/setup/notice.h"
 #include "client/setup/queue/queue.h"
 #include "client/setup/setup.h"
+#include "client/setup/site.h"
 #include "client/setup/tls/tls.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
@@ -215,14 +216,6 @@ static void print_after_restore(const struct backup_source *source, FILE *out)
     text_free(&options);
 }
 
-static enum error_code take_vips(struct setup_spec *spec, const struct option_values *vips, bool readers,
-                                 struct error *err)
-{
-    for (unsigned i = 0; i < vips->count; i++)
-        TRY(vips_add(spec, vips->values[i], readers, err));
-    return ERR_OK;
-}
-
 /* The queue alone needs neither a name nor an address. */
 static enum error_code choose_no_database(const struct command_line *line, struct setup_spec *spec,
                                           struct choices *choices, struct error *err)
@@ -282,7 +275,9 @@ static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *l
                         "mhactl setup --cluster shop --no-vip\n"
                         "For the job queue alone: mhactl setup --no-database\n");
     if (source_check_options(&choices.source, &err) || tls_read_options(line, &choices.tls, &err) ||
-        take_vips(&spec, vips, false, &err) || take_vips(&spec, readers, true, &err) ||
+        setup_site_read(option_value(line, "site"), false, &spec.site, &err) ||
+        vips_add_all(&spec, vips->values, vips->count, false, &err) ||
+        vips_add_all(&spec, readers->values, readers->count, true, &err) ||
         vips_name_interfaces(&spec, interfaces->values, interfaces->count, &err))
         return fail_setup(ctl, &err);
     if (cluster[0])
@@ -317,6 +312,7 @@ static const struct usage_option options[] = {
     {"reader-vip", "ADDRESS", .help = "an unused address at which clients read from a replica; up to 8",
      .repeats = true},
     {"node", "NAME", .help = "this node's name; default: the host's, up to the first dot"},
+    {"site", "NAME", .help = "where this host stands; every host that joins then names its site too"},
     {"address", "ADDRESS",
      .help = "where the other members reach this host; default: its address in the subnet of the first "
              "virtual IP, or its only one"},

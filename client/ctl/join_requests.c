@@ -6,8 +6,8 @@
 #include "client/setup/changes.h"
 #include "client/setup/galera/galera.h"
 #include "client/setup/plan.h"
-#include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 
 #define ENTER_US (60 * 1000000ull)
 #define SETTINGS_TRIES 8 /* a second apart: the connections of a host that has lost power last for five */
@@ -36,6 +36,8 @@ static enum error_code request_step(const struct joining *joining, Mha__JoinStep
     request.name = (char *)joining->spec.node;
     request.address = (char *)joining->own_address;
     request.arbiter = joining->arbiter;
+    request.site = (char *)joining->spec.site.name;
+    request.distant = joining->spec.site.distant;
     request.server_kind = (char *)(joining->here.server ? joining->here.server->name : "");
     request.server_version = (char *)joining->here.version;
     request.program_version = (char *)MHA_VERSION;
@@ -80,31 +82,6 @@ static bool take_galera(struct setup_galera *galera, const Mha__JoinGalera *told
     galera->has_garbd = told->has_garbd;
     return fits && take_text(galera->uuid, sizeof galera->uuid, told->uuid) &&
            take_bytes(galera->certificate, sizeof galera->certificate, told->certificate);
-}
-
-/* Interfaces have other names on other hosts, except the loopback. */
-static enum error_code take_vips(struct joining *joining, const Mha__JoinReply *reply, struct error *err)
-{
-    struct setup_spec *spec = &joining->spec;
-
-    if (joining->arbiter)
-        return ERR_OK;
-    spec->no_vip = !reply->vip[0];
-    if (joining->no_vip && !spec->no_vip)
-        return error_set(
-            err, ERR_INVALID,
-            "the cluster has the virtual IP %.*s, which every host but the arbiter must be able to take; "
-            "leave out --no-vip",
-            (int)strcspn(reply->vip, "/"), reply->vip);
-    if (!spec->no_vip)
-        TRY(vips_add(spec, reply->vip, false, err));
-    for (size_t i = 0; i < reply->n_other_vips; i++)
-        TRY(vips_add(spec, reply->other_vips[i]->address, reply->other_vips[i]->reader, err));
-    TRY(vips_name_interfaces(spec, joining->interfaces.values, joining->interfaces.count, err));
-    for (unsigned i = 0; i < spec->vip_count; i++)
-        if (!spec->vips[i].interface[0] && (i ? reply->other_vips[i - 1]->routed : reply->vip_routed))
-            strcpy(spec->vips[i].interface, NETWORK_LOOPBACK);
-    return ERR_OK;
 }
 
 /* false: something does not fit. */
@@ -180,7 +157,7 @@ enum ctl_exit join_get_settings(struct joining *joining)
                 "mhactl join: the settings of %s are too large; set this host up by hand, see mha4rdb(7)\n",
                 joining->listener.address);
         result = CTL_REFUSED;
-    } else if (take_vips(joining, reply, &err) != ERR_OK) {
+    } else if (join_take_site(joining, reply, &err) != ERR_OK) {
         result = join_fail(joining, &err);
     }
     joining->gives_configuration = reply->gives_configuration;

@@ -196,11 +196,13 @@ static void mention_subnet(const struct joining *joining)
     const struct setup_host *here = &joining->here;
     struct ip_address own, other;
 
-    if (!vips_allow_any_subnet(&joining->spec) && ip_address_parse(here->address, &own) &&
-        ip_address_parse(joining->listener.ip, &other) && !ip_address_in_network(&other, &own, here->prefix))
+    if (!joining->spec.no_vip && !vip_is_routed(&joining->spec.vips[0]) &&
+        ip_address_parse(here->address, &own) && ip_address_parse(joining->listener.ip, &other) &&
+        !ip_address_in_network(&other, &own, here->prefix))
         fprintf(joining->ctl->err,
-                "This host (%s/%u) is in another subnet than %s, and setup allows replication only within "
-                "one; to change that, see join in mhactl(1).\n",
+                "This host (%s/%u) is in another subnet than %s, and setup without --site allows replication "
+                "only "
+                "within one; to change that, see join in mhactl(1).\n",
                 here->address, here->prefix, joining->listener.ip);
 }
 

@@ -45,6 +45,15 @@ bool join_find_membership(struct joining *joining);
 /* At the end of a dry run: notes what the cluster would do, and says so if nothing at all would change. */
 void join_foresee(const struct joining *joining);
 
+/* ---- the site and its virtual IPs (join_site.c); ERR_INVALID, ERR_REFUSED ---- */
+
+/* Puts what the command line says into spec.site and spec.vips. */
+enum error_code join_read_site(struct joining *joining, const struct command_line *line, struct error *err);
+/* Completes both from the settings, and prints what the operator should know of the site. */
+enum error_code join_take_site(struct joining *joining, const Mha__JoinReply *reply, struct error *err);
+/* Once the cluster's name is known: a repeated join changes neither. */
+enum error_code join_compare_site(struct joining *joining, struct error *err);
+
 /* ---- requests to the inviting agent (join_requests.c) ---- */
 
 /* Prints the error, and returns its exit status. */

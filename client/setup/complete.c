@@ -7,6 +7,7 @@
 
 #include "client/ctl/ctl.h"
 #include "client/setup/host/files.h"
+#include "client/setup/site.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
 #include "common/base/secret.h"
@@ -114,7 +115,7 @@ unsigned setup_count_servers(const struct setup_spec *spec)
     return count;
 }
 
-static enum error_code read_vips(const char *conf, struct setup_spec *spec, struct error *err)
+enum error_code setup_read_vips(const char *conf, struct setup_spec *spec, struct error *err)
 {
     struct setup_vip *first = &spec->vips[0];
     struct text vipd = {0};
@@ -150,7 +151,9 @@ static enum error_code read_own_configuration(struct setup_spec *spec, const str
     if (code == ERR_OK)
         code = same_or_fill(conf.data, "node", spec->node, sizeof spec->node, err);
     if (code == ERR_OK)
-        code = read_vips(conf.data, spec, err);
+        code = setup_site_take_own(&spec->site, conf.data, false, err);
+    if (code == ERR_OK)
+        code = setup_read_vips(conf.data, spec, err);
     if (code == ERR_OK)
         code = read_secret(conf.data, "key_file", spec->key, err);
     if (code == ERR_OK && strncasecmp(theirs, spec->key, strlen(theirs)) != 0)

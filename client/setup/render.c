@@ -53,6 +53,19 @@ static void set_settings(const struct setup_spec *spec, const char *prefix, stru
     }
 }
 
+/* In the place of the sample's comments, if there are any. */
+static void set_site(const struct site *site, const char *prefix, struct text *text)
+{
+    if (site->name[0]) {
+        text_replace(text, "# site = ", "site = ");
+        conf_set_string(text, SPRINTF("%ssite", prefix), site->name);
+    }
+    if (site->distant) {
+        text_replace(text, "# distant = ", "distant = ");
+        conf_set(text, SPRINTF("%sdistant", prefix), "true");
+    }
+}
+
 /* The sample follows MariaDB's commands with MySQL's, as a comment. */
 static void drop_other_commands(struct text *text)
 {
@@ -134,6 +147,7 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
     if (sample) {
         conf_set_string(text, "cluster", spec->cluster);
         conf_set_string(text, "node", spec->node);
+        set_site(&spec->site, "", text);
         set_format(text, "key_file", "/etc/mha4rdb/%s.key", spec->cluster);
         set_vips(spec, text);
         set_database(rendering->host, carry_port(spec, rendering->host), text);
@@ -153,6 +167,7 @@ void render_arbiter(const struct rendering *rendering, bool sample, struct text 
     if (sample) {
         conf_set_string(text, "clusters.0.cluster", spec->cluster);
         conf_set_string(text, "clusters.0.node", spec->node);
+        set_site(&spec->site, "clusters.0.", text);
         set_format(text, "clusters.0.key_file", "/etc/mha4rdb/%s.key", spec->cluster);
     }
     set_nodes(spec, "clusters.0.nodes", "        ", text);

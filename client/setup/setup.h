@@ -29,6 +29,7 @@
 #include <sys/types.h>
 
 #include "common/base/error.h"
+#include "common/base/site.h"
 #include "common/net/keyring.h"
 #include "db/galera_handover.h"
 #include "db/profile.h"
@@ -76,7 +77,9 @@ struct setup_vip {
     unsigned prefix;                  /* its length in vipd.conf */
     char interface[SETUP_NAME_BYTES]; /* "": the one of its subnet */
     bool reader;
-    bool in_subnet; /* of this host; from setup_complete */
+    bool in_subnet;        /* of this host; from setup_complete */
+    bool inherited;        /* from a member: it is the cluster's already */
+    bool inherited_routed; /* ... which has it on the loopback */
 };
 
 /* A Galera cluster (galera.h). */
@@ -114,6 +117,7 @@ struct setup_spec {
     enum setup_role role;
     char cluster[SETUP_NAME_BYTES];
     char node[SETUP_NAME_BYTES]; /* this host's name among the nodes; "": its host name up to the first dot */
+    struct site site;            /* none: that of this host's file, if it has one */
     /* As they are to appear in this host's file, including this one. None: only this host. */
     unsigned node_count;
     struct setup_node nodes[SETUP_NODES_MAX];
@@ -212,7 +216,7 @@ enum error_code setup_find(enum setup_role role, const char *toward, const char 
  * cluster is set up here already, its key and passwords are read from its files instead. */
 enum error_code setup_complete(struct setup_spec *spec, const struct setup_host *host, struct error *err);
 
-/* For a cluster that begins: ERR_REFUSED if another host answers for a virtual IP. Takes a moment. Where
+/* For a new host: ERR_REFUSED if another answers for a virtual IP that is not inherited. Takes a moment. Where
  * nobody can be asked, without privilege say, nothing is said against it. */
 enum error_code setup_check_free(const struct setup_spec *spec, struct error *err);
 
@@ -232,6 +236,8 @@ enum error_code setup_do(const struct setup_plan *plan, FILE *progress, struct e
 
 /* Fills in spec->nodes from the text of agent.conf. */
 void setup_read_nodes(const char *conf, struct setup_spec *spec);
+/* Likewise spec->vips. ERR_REFUSED: the spec has others. */
+enum error_code setup_read_vips(const char *conf, struct setup_spec *spec, struct error *err);
 unsigned setup_count_servers(const struct setup_spec *spec); /* its nodes that are no arbiters */
 /* By their names, the arbiter last: so the files of all hosts have them. */
 void setup_sort_nodes(struct setup_node *nodes, unsigned count);

@@ -72,6 +72,7 @@ static enum error_code check_free(const struct setup_vip *vip, struct error *err
 enum error_code setup_check_free(const struct setup_spec *spec, struct error *err)
 {
     for (unsigned i = 0; i < spec->vip_count; i++)
-        TRY(check_free(&spec->vips[i], err));
+        if (!spec->vips[i].inherited)
+            TRY(check_free(&spec->vips[i], err));
     return ERR_OK;
 }

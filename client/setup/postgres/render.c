@@ -206,8 +206,8 @@ static bool is_in_subnet(const struct setup_host *host, const struct setup_vip *
 {
     struct ip_address own, address;
 
-    if (vip_is_routed(vip) || !ip_address_parse(host->address, &own) ||
-        !ip_address_parse(vip->address, &address) || host->prefix == 0)
+    if (!ip_address_parse(host->address, &own) || !ip_address_parse(vip->address, &address) ||
+        host->prefix == 0)
         return false;
     if (own.family != address.family)
         return vip->in_subnet && host->prefix < 8 * ip_address_size(&own);
@@ -221,15 +221,16 @@ void postgresql_render_hba(const struct rendering *rendering, struct text *text)
     struct text out = {0};
 
     postgresql_remove_marked(text);
-    text_add(&out,
-             "local   all                   mha4rdb                       scram-sha-256  " POSTGRESQL_MARK
-             "\n"
-             "%-7s replication,postgres  " POSTGRESQL_REPLICATION_USER
-             "  %-7s  scram-sha-256  " POSTGRESQL_MARK "\n%s",
-             encryption_is_wanted(rendering->spec) ? "hostssl" : "host",
-             !rendering->spec->no_vip && is_in_subnet(rendering->host, &rendering->spec->vips[0]) ? "samenet"
-                                                                                                  : "all",
-             text->data ? text->data : "");
+    text_add(
+        &out,
+        "local   all                   mha4rdb                       scram-sha-256  " POSTGRESQL_MARK "\n"
+        "%-7s replication,postgres  " POSTGRESQL_REPLICATION_USER "  %-7s  scram-sha-256  " POSTGRESQL_MARK
+        "\n%s",
+        encryption_is_wanted(rendering->spec) ? "hostssl" : "host",
+        !vips_allow_any_subnet(rendering->spec) && is_in_subnet(rendering->host, &rendering->spec->vips[0])
+            ? "samenet"
+            : "all",
+        text->data ? text->data : "");
     replace_text(text, &out);
 }
 

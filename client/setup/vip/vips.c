@@ -15,7 +15,7 @@ static struct ip_address address_of(const char *text)
     return address;
 }
 
-static struct setup_vip *find_vip(struct setup_spec *spec, const char *address)
+struct setup_vip *vips_find(struct setup_spec *spec, const char *address)
 {
     for (unsigned i = 0; i < spec->vip_count; i++)
         if (ip_host_equal(spec->vips[i].address, address))
@@ -30,7 +30,7 @@ bool vip_is_routed(const struct setup_vip *vip)
 
 bool vips_allow_any_subnet(const struct setup_spec *spec)
 {
-    return spec->no_vip || vip_is_routed(&spec->vips[0]);
+    return spec->no_vip || vip_is_routed(&spec->vips[0]) || spec->site.name[0];
 }
 
 const char *vips_name_entrance(const struct setup_spec *spec)
@@ -67,7 +67,7 @@ enum error_code vips_add(struct setup_spec *spec, const char *text, bool reader,
         return error_set(err, ERR_INVALID, "%s cannot be a virtual IP; choose %s", vip.address,
                          address.family == AF_INET6 ? "a global or a unique local address"
                                                     : "one that clients can connect to");
-    if (find_vip(spec, vip.address))
+    if (vips_find(spec, vip.address))
         return error_set(err, ERR_INVALID, "%s is named twice; each virtual IP has one purpose", vip.address);
     for (unsigned i = 0; i < spec->vip_count; i++)
         alike += spec->vips[i].reader == reader;
@@ -75,6 +75,14 @@ enum error_code vips_add(struct setup_spec *spec, const char *text, bool reader,
         return error_set(err, ERR_INVALID, "%s is one too many: %s at most %u addresses", vip.address,
                          reader ? "readers have" : "the primary has", most);
     spec->vips[spec->vip_count++] = vip;
+    return ERR_OK;
+}
+
+enum error_code vips_add_all(struct setup_spec *spec, const char *const *texts, unsigned count, bool readers,
+                             struct error *err)
+{
+    for (unsigned i = 0; i < count; i++)
+        TRY(vips_add(spec, texts[i], readers, err));
     return ERR_OK;
 }
 
@@ -101,7 +109,7 @@ enum error_code vips_name_interfaces(struct setup_spec *spec, const char *const 
             continue;
         }
         snprintf(address, sizeof address, "%.*s", (int)strcspn(values[i], "/="), values[i]);
-        if (!(vip = find_vip(spec, address)) || !sign[1])
+        if (!(vip = vips_find(spec, address)) || !sign[1])
             return error_set(err, ERR_INVALID,
                              "--interface %s does not name one of the virtual IPs and an interface, as in "
                              "--interface %s=eth0",
@@ -170,10 +178,10 @@ enum error_code vips_take_own(struct setup_spec *spec, const char *agent, const 
     }
     for (unsigned reader = 0; reader < 2; reader++)
         for (unsigned i = 0; read_listed(agent, reader, i, text); i++)
-            if (!find_vip(spec, text) && vips_add(spec, text, reader, err) != ERR_OK)
+            if (!vips_find(spec, text) && vips_add(spec, text, reader, err) != ERR_OK)
                 return error_prefix(err, SETUP_AGENT_FILE);
     for (unsigned i = 0; vipd && vips_read_entry(vipd, i, &entry); i++)
-        if ((vip = find_vip(spec, ip_address_print(&entry.address, text))) && !vip->interface[0])
+        if ((vip = vips_find(spec, ip_address_print(&entry.address, text))) && !vip->interface[0])
             snprintf(vip->interface, sizeof vip->interface, "%s", entry.interface);
     return ERR_OK;
 }
@@ -225,14 +233,15 @@ static enum error_code choose_interface(struct setup_spec *spec, struct setup_vi
 {
     struct ip_address address = address_of(vip->address), hosts = address_of(host->address);
     const struct own_address *subnet = network_subnet_of(network, &address);
-    bool goes_with_host = vip == spec->vips && address.family == hosts.family;
+    bool for_site = spec->role == SETUP_DATABASE && !vip->inherited;
+    bool goes_with_host = vip == spec->vips && address.family == hosts.family && !for_site;
     char own[SETUP_NAME_BYTES];
 
     snprintf(own, sizeof own, "%s", host->address);
     if (subnet)
         ip_address_print(&subnet->address, own);
     TRY(check_owners(spec, vip, host, network, err));
-    if (spec->role == SETUP_FIRST)
+    if (!vip->inherited)
         TRY(drop_prefix(vip, own, subnet ? subnet->prefix : host->prefix, err));
     if (subnet && network_is_for_all(&address, subnet->prefix))
         return error_set(err, ERR_INVALID, "%s is not a host address: it stands for the whole subnet %s/%u",
@@ -240,6 +249,14 @@ static enum error_code choose_interface(struct setup_spec *spec, struct setup_vi
     vip->in_subnet = subnet != NULL;
     if (vip->interface[0])
         return ERR_OK;
+    /* Clients would find that out at the first failover to this site. */
+    if (!subnet && vip == spec->vips && vip->inherited && spec->site.name[0])
+        return error_set(
+            err, ERR_REFUSED,
+            "the virtual IP %s is in none of this host's subnets: if this is the first host of the "
+            "site %s, give that an address of its own with --vip. If the address does work here, "
+            "add --interface %s",
+            vip->address, spec->site.name, host->interface);
     if (!subnet && !goes_with_host)
         return error_set(err, ERR_REFUSED,
                          "%s is in none of this host's subnets: give the host an address in that subnet, or "

@@ -10,6 +10,10 @@
 /* `text`: an address in any spelling, with or without a prefix length. The primary's first address is added
  * first. ERR_INVALID: it is none, is named twice, or is one too many. */
 enum error_code vips_add(struct setup_spec *spec, const char *text, bool reader, struct error *err);
+enum error_code vips_add_all(struct setup_spec *spec, const char *const *texts, unsigned count, bool readers,
+                             struct error *err);
+/* NULL: the spec lacks it. */
+struct setup_vip *vips_find(struct setup_spec *spec, const char *address);
 /* The values of --interface: "ADDRESS=NAME" for one address, "NAME" for all the rest. ERR_INVALID. */
 enum error_code vips_name_interfaces(struct setup_spec *spec, const char *const *values, unsigned count,
                                      struct error *err);
@@ -24,7 +28,7 @@ enum error_code vips_place(struct setup_spec *spec, const struct setup_host *hos
 
 /* It is announced by a routing daemon, so hosts need not share a subnet, and no neighbour can be asked. */
 bool vip_is_routed(const struct setup_vip *vip);
-/* Whether the database hosts, later ones too, may be in any subnet. */
+/* Whether the database hosts, later ones too, may be in any subnet. With sites they may. */
 bool vips_allow_any_subnet(const struct setup_spec *spec);
 /* Where applications connect, for a sentence. */
 const char *vips_name_entrance(const struct setup_spec *spec);
