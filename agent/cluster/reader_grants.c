@@ -84,11 +84,19 @@ static bool is_released(const struct reader_grant *grant, const struct policy_in
            input->now_us >= grant->floor_us;
 }
 
+/* Where one network spans both, readers are not sent to a distant site. */
+static bool is_too_far(const struct policy_input *input, const struct policy_node *node, const char *address)
+{
+    return policy_separation(input, node) == SEPARATION_FAR &&
+           readers_claim_of(policy_find_node(input, input->state->primary.node), address);
+}
+
 static bool can_hold(const struct policy_input *input, const struct policy_node *node, const char *address)
 {
     const Mha__ReaderClaim *claim = current_claim(input, node, address);
 
     return claim && (claim->able || claim->leased) && !node->report->readers->obstacle[0] &&
+           !is_too_far(input, node, address) &&
            input->now_us - node->reported_us <= input->settings.election_us;
 }
 
@@ -115,7 +123,7 @@ static unsigned load_of(const struct readers *readers, uint64_t node)
 {
     unsigned count = 0;
 
-    for (unsigned i = 0; i < VIP_READERS_MAX; i++)
+    for (unsigned i = 0; i < READERS_GRANTS_MAX; i++)
         count += readers->grants[i].node == node;
     return count;
 }
@@ -162,14 +170,13 @@ static bool should_move(const struct readers *readers, const struct reader_grant
 }
 
 /* One at a time, so that each move is chosen by what the last one came to. */
-static void spread_addresses(struct readers *readers, const struct reader_facts *facts,
-                             const struct policy_input *input)
+static void spread_addresses(struct readers *readers, const struct policy_input *input)
 {
-    for (unsigned i = 0; i < facts->count; i++)
-        if (readers->grants[i].revoked || readers->grants[i].inherited)
+    for (unsigned i = 0; i < READERS_GRANTS_MAX; i++)
+        if (readers->granted[i][0] && (readers->grants[i].revoked || readers->grants[i].inherited))
             return;
-    for (unsigned i = 0; i < facts->count; i++)
-        if (should_move(readers, &readers->grants[i], input, facts->addresses[i].vip->address)) {
+    for (unsigned i = 0; i < READERS_GRANTS_MAX; i++)
+        if (should_move(readers, &readers->grants[i], input, readers->granted[i])) {
             readers->grants[i].revoked = readers->news = true;
             return;
         }
@@ -194,12 +201,50 @@ static void maintain_grant(struct readers *readers, struct reader_grant *grant,
     renew_grant(grant, input, node);
 }
 
+/* ---- which addresses there are ---- */
+
+const Mha__ReaderReport *readers_of_other_site(const struct policy_input *input,
+                                               const struct policy_node *node)
+{
+    const Mha__ReaderReport *report = node->report ? node->report->readers : NULL;
+
+    return report && report->n_claims &&
+                   site_is_apart(policy_site(input, input->self), policy_site(input, node))
+               ? report
+               : NULL;
+}
+
+/* A place is given once in a term, so it still has the wait for an earlier leader's leases. */
+static void list_address(struct readers *readers, const char *address)
+{
+    unsigned i = 0;
+
+    while (i < READERS_GRANTS_MAX && readers->granted[i][0] && strcmp(readers->granted[i], address) != 0)
+        i++;
+    if (i < READERS_GRANTS_MAX && !readers->granted[i][0] && strlen(address) < sizeof readers->granted[i])
+        strcpy(readers->granted[i], address);
+}
+
+static void list_addresses(struct readers *readers, const struct reader_facts *facts,
+                           const struct policy_input *input)
+{
+    for (unsigned i = 0; i < facts->count; i++)
+        list_address(readers, facts->addresses[i].vip->address);
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const Mha__ReaderReport *report = readers_of_other_site(input, &input->nodes[i]);
+
+        for (size_t k = 0; report && k < report->n_claims; k++)
+            list_address(readers, report->claims[k]->address);
+    }
+}
+
 static void begin_term(struct readers *readers, const struct policy_input *input)
 {
     uint64_t until_us = input->raft->leader_since_us + READERS_LEASE_ELECTIONS * input->settings.election_us;
 
     readers->term = input->raft->term;
-    for (unsigned i = 0; i < VIP_READERS_MAX; i++)
+    memset(readers->granted, 0, sizeof readers->granted);
+    for (unsigned i = 0; i < READERS_GRANTS_MAX; i++)
         readers->grants[i] = (struct reader_grant){.inherited = true, .until_us = until_us};
 }
 
@@ -216,9 +261,10 @@ void readers_grant(struct readers *readers, const struct reader_facts *facts,
     }
     if (readers->term != input->raft->term)
         begin_term(readers, input);
+    list_addresses(readers, facts, input);
     if (!is_confirmed(input))
         return;
-    for (unsigned i = 0; i < facts->count; i++)
-        maintain_grant(readers, &readers->grants[i], input, facts->addresses[i].vip->address);
-    spread_addresses(readers, facts, input);
+    for (unsigned i = 0; i < READERS_GRANTS_MAX && readers->granted[i][0]; i++)
+        maintain_grant(readers, &readers->grants[i], input, readers->granted[i]);
+    spread_addresses(readers, input);
 }

@@ -72,13 +72,13 @@ static void report_claim(struct readers *readers, const struct reader_fact *fact
     readers->claim_pointers[readers->report.n_claims++] = claim;
 }
 
-static void report_grant(struct readers *readers, const struct reader_fact *fact, unsigned i)
+static void report_grant(struct readers *readers, unsigned i)
 {
     const struct reader_grant *grant = &readers->grants[i];
     Mha__ReaderGrant *sent = &readers->sent[i];
 
     mha__reader_grant__init(sent);
-    sent->address = fact->vip->address;
+    sent->address = readers->granted[i];
     sent->node = grant->node;
     sent->run = grant->run;
     sent->stamp_us = grant->stamp_us;
@@ -92,23 +92,24 @@ Mha__ReaderReport *readers_report(struct readers *readers, const struct reader_f
     const struct reader_fitness *fitness = &readers->fitness;
     Mha__ReaderReport *report = &readers->report;
 
-    if (!facts->count)
+    if (!facts->count && !readers->for_other_sites)
         return NULL;
     mha__reader_report__init(report);
     report->run = facts->run;
     report->stamp_us = now_us;
     report->leader = raft->leader;
     report->election_us = election_us;
-    report->obstacle = (char *)(fitness->why_not ? fitness->why_not : "its agent has just started");
+    if (facts->count)
+        report->obstacle = (char *)(fitness->why_not ? fitness->why_not : "its agent has just started");
     report->steady =
         fitness->steady_us && now_us >= fitness->steady_us + READERS_STEADY_ELECTIONS * election_us;
     report->claims = readers->claim_pointers;
     report->grants = readers->sent_pointers;
-    for (unsigned i = 0; i < facts->count; i++) {
+    for (unsigned i = 0; i < facts->count; i++)
         report_claim(readers, &facts->addresses[i], i, now_us);
+    for (unsigned i = 0; i < READERS_GRANTS_MAX && readers->granted[i][0]; i++)
         if (readers->term && readers->term == raft->term)
-            report_grant(readers, &facts->addresses[i], i);
-    }
+            report_grant(readers, i);
     return report;
 }
 
@@ -254,8 +255,14 @@ void readers_decide(struct readers *readers, const struct reader_facts *facts,
     bool was_fit = readers->fitness.why_not && !readers->fitness.why_not[0], leased = false;
 
     readers->news = false;
-    if (!facts->count)
+    for (unsigned i = 0; i < input->node_count; i++)
+        readers->for_other_sites |= readers_of_other_site(input, &input->nodes[i]) != NULL;
+    if (!facts->count) {
+        if (readers->for_other_sites)
+            readers_grant(readers, facts, input);
+        readers_report(readers, facts, input->raft, election_us, now_us);
         return;
+    }
     if (!readers->inherited_us) {
         readers->inherited_us = now_us + READERS_LEASE_ELECTIONS * election_us;
         for (unsigned i = 0; i < facts->count; i++)

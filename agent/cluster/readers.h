@@ -14,6 +14,8 @@
  *   - A new leader waits for the length of a lease, unless a node shows that it has the live one, or all show
  *     that they have none.
  *
+ * The leader grants the addresses of its own file, and those that nodes in other sites claim.
+ *
  * The same rules serve every kind of server, Galera too. */
 #ifndef MHA_CLUSTER_READERS_H
 #define MHA_CLUSTER_READERS_H
@@ -25,6 +27,7 @@
 /* Only after a replica has been fit for so many E does an address move to it that has a holder. */
 #define READERS_STEADY_ELECTIONS 3
 #define READERS_MARKS 5
+#define READERS_GRANTS_MAX (3 * VIP_READERS_MAX) /* of all sites together */
 
 /* What the edge knows of one address. */
 struct reader_fact {
@@ -81,7 +84,7 @@ struct reader_grant {
     bool revoked;
 };
 
-/* Zeroed at first. Arrays are as reader_facts.addresses. */
+/* Zeroed at first. Leases and claims are as reader_facts.addresses. */
 struct readers {
     uint64_t inherited_us; /* no lease of an earlier agent on this host ends later */
     struct reader_fitness fitness;
@@ -89,19 +92,22 @@ struct readers {
 
     uint64_t term; /* of the leadership that made the grants; 0: this node does not lead */
     uint64_t membership_index, members_changed_us;
-    struct reader_grant grants[VIP_READERS_MAX];
+    struct reader_grant grants[READERS_GRANTS_MAX];
+    char granted[READERS_GRANTS_MAX]
+                [VIP_ADDRESS_BYTES]; /* the address of each; "": none. The own ones come first */
+    bool for_other_sites; /* a node there has claimed an address, so this one takes part even without any */
 
     bool news; /* others wait for it: report at once */
     Mha__ReaderReport report;
     Mha__ReaderClaim claims[VIP_READERS_MAX], *claim_pointers[VIP_READERS_MAX];
-    Mha__ReaderGrant sent[VIP_READERS_MAX], *sent_pointers[VIP_READERS_MAX];
+    Mha__ReaderGrant sent[READERS_GRANTS_MAX], *sent_pointers[READERS_GRANTS_MAX];
 };
 
 /* One turn. Afterwards vipd is to get leases[].until_us under leases[].epoch, or a release where that is 0 and
  * leases[].known. input->self->report->readers must be what readers_report returned. */
 void readers_decide(struct readers *readers, const struct reader_facts *facts,
                     const struct policy_input *input);
-/* For the own NodeReport; points into `readers`. NULL without addresses. */
+/* For the own NodeReport; points into `readers`. NULL if no site has addresses. */
 Mha__ReaderReport *readers_report(struct readers *readers, const struct reader_facts *facts,
                                   const struct raft_status *raft, uint64_t election_us, uint64_t now_us);
 /* None of the addresses is here, as far as this agent can see to that. */
@@ -114,6 +120,9 @@ const Mha__ReaderClaim *readers_claim_of(const struct policy_node *node, const c
 /* ---- between the files ---- */
 void readers_judge(struct reader_fitness *fitness, const struct reader_facts *facts,
                    const struct policy_input *input, bool leased);
+/* The claims of a node in another site; NULL: it is not there, or has none. */
+const Mha__ReaderReport *readers_of_other_site(const struct policy_input *input,
+                                               const struct policy_node *node);
 void readers_grant(struct readers *readers, const struct reader_facts *facts,
                    const struct policy_input *input);
 

@@ -143,14 +143,15 @@ bool policy_opening_fails(const struct policy_tracker *tracker, const struct pol
 bool policy_could_hold_address(const struct policy_input *input, const struct policy_node *other)
 {
     const Mha__VipState *theirs = other && other->report ? other->report->vip : NULL;
+    bool alike = !policy_vips_are_apart(input, input->self, other);
 
     /* One that still serves gives way only to one that has the new address, and a link for each of the others. */
     if (theirs && input->vip && input->vip->held && input->vip->link_up &&
         (policy_vip_progress(input, other) != MHA__VIP_PROGRESS__VIP_DONE ||
-         policy_vip_lacking(theirs, input->vip) || policy_vip_without_link(theirs)))
+         (alike && policy_vip_lacking(theirs, input->vip)) || policy_vip_without_link(theirs)))
         return false;
     return theirs && theirs->link_up && !theirs->conflict && theirs->trouble[0] == '\0' &&
-           !(input->vip && input->vip->conflict);
+           !(alike && input->vip && input->vip->conflict);
 }
 
 /* A server that closes by stopping is a standby again after that. Promoted twice for one epoch it would take

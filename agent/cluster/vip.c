@@ -25,7 +25,60 @@ static const char *why_no_vip_change(const struct policy_input *input)
     return NULL;
 }
 
-bool policy_request_vip(const struct policy_input *input, const char *address,
+/* Also of a node that is unreachable now; "": it has not been heard. */
+static const char *last_address(const struct policy_node *node)
+{
+    return node && node->report && node->report->vip ? node->report->vip->address : "";
+}
+
+bool policy_vips_are_apart(const struct policy_input *input, const struct policy_node *one,
+                           const struct policy_node *other)
+{
+    return site_is_apart(policy_site(input, one), policy_site(input, other)) && last_address(one)[0] &&
+           last_address(other)[0] && strcmp(last_address(one), last_address(other)) != 0;
+}
+
+/* One that has not been heard is taken to have what its neighbours have. */
+static bool is_known_to_share(const struct policy_input *input, const struct site *site)
+{
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (site_is_shared(site, policy_site(input, &input->nodes[i])) &&
+            strcmp(last_address(&input->nodes[i]), last_address(input->self)) == 0)
+            return true;
+    return false;
+}
+
+/* The state holds one change, so a new one must not make a node of another site forget the last. */
+static bool choose_nodes(const struct policy_input *input, const char *site, struct cluster_vip *out,
+                         char *error, size_t size)
+{
+    const struct policy_node *left_out = NULL;
+
+    for (const struct policy_node *node = input->nodes; node < input->nodes + input->node_count; node++) {
+        const struct site *its = policy_site(input, node);
+
+        if (node->arbiter || !node->id)
+            continue;
+        if (!site[0] && site_is_apart(its, policy_site(input, input->self)) && !is_known_to_share(input, its))
+            return text_refuse(
+                error, size,
+                "the sites %s and %s are not known to have the same virtual IP; say whose is to "
+                "change, as in: mhactl vip set %s --site %s",
+                policy_site(input, input->self)->name, its->name, out->address, its->name);
+        if (site[0] && strcmp(site, its->name) != 0)
+            left_out = cluster_vip_awaits(&input->state->vip, node->id) ? node : left_out;
+        else if (out->count < CLUSTER_VIP_NODES_MAX)
+            out->awaited[out->count++] = node->id;
+    }
+    if (site[0] && !out->count)
+        return text_refuse(error, size, "no database host is in a site \"%.64s\"; see mhactl status", site);
+    return !left_out ||
+           text_refuse(error, size,
+                       "%s has yet to change to %s; bring it back or remove it first, see mhactl status",
+                       left_out->name, input->state->vip.address);
+}
+
+bool policy_request_vip(const struct policy_input *input, const char *address, const char *site,
                         struct cluster_command *command, char *error, size_t size)
 {
     struct ip_address parsed;
@@ -38,10 +91,7 @@ bool policy_request_vip(const struct policy_input *input, const char *address,
         return false;
     *command = (struct cluster_command){.kind = COMMAND_VIP};
     ip_address_print(&parsed, command->vip.address);
-    for (unsigned i = 0; i < input->node_count && command->vip.count < CLUSTER_VIP_NODES_MAX; i++)
-        if (!input->nodes[i].arbiter && input->nodes[i].id)
-            command->vip.awaited[command->vip.count++] = input->nodes[i].id;
-    return true;
+    return choose_nodes(input, site, &command->vip, error, size);
 }
 
 Mha__VipProgress policy_vip_progress(const struct policy_input *input, const struct policy_node *node)

@@ -1,15 +1,18 @@
 /* vip.h - a change of the virtual IP, as the cluster sees it (design, section 7). Pure.
  *
  * Each host's files say which address it uses. The replicated state holds only the last change, and the nodes
- * that have yet to make it. So a host that was away catches up, and files that are edited afterwards count. */
+ * that have yet to make it. So a host that was away catches up, and files that are edited afterwards count.
+ *
+ * The hosts of a site have the same addresses; those of different sites need not. */
 #ifndef MHA_CLUSTER_VIP_H
 #define MHA_CLUSTER_VIP_H
 
 #include "agent/cluster/additional.h"
 #include "agent/cluster/policy.h"
 
-/* An operator's request, at the leader. false: `error` says why not. The hosts judge the address further. */
-bool policy_request_vip(const struct policy_input *input, const char *address,
+/* An operator's request, at the leader, for the hosts of `site`, or with "" for all.
+ * false: `error` says why not. The hosts judge the address further. */
+bool policy_request_vip(const struct policy_input *input, const char *address, const char *site,
                         struct cluster_command *command, char *error, size_t size);
 /* At the leader: strikes off the nodes that have made the change, or are no longer members. */
 void policy_keep_vip(const struct policy_input *input, struct policy_output *output);
@@ -19,6 +22,10 @@ Mha__VipProgress policy_vip_progress(const struct policy_input *input, const str
 /* Whether this node may begin now. The primary goes last: its clients then wait only for itself, and the
  * others find the address unused. */
 bool policy_may_change_vip(const struct policy_input *input);
+
+/* The two are in different sites, and by their last reports each site has addresses of its own. Either may be NULL. */
+bool policy_vips_are_apart(const struct policy_input *input, const struct policy_node *one,
+                           const struct policy_node *other);
 
 /* There is a writable primary, which should hold one. */
 bool policy_vip_is_due(const struct policy_input *input);

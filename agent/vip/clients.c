@@ -36,6 +36,8 @@ struct watched {
     unsigned told_parts; /* how many of `others` vipd has; RELAY_PARTS: all, or there is nothing to tell */
     struct relay own;    /* while the address is here */
     struct relay_list others; /* of the last other holder */
+    char
+        others_at[VIP_ADDRESS_BYTES]; /* the address that it had, which may be another site's; "": not said */
 };
 
 struct vip_clients {
@@ -160,7 +162,7 @@ static bool relay_to_node(struct watched *watched, unsigned node)
 
     if (!relay_next(&watched->own, node, &message))
         return false;
-    named.address = watched->address;
+    named.address = message.clients.address = watched->address;
     named.named_parts = message.clients.parts;
     named.n_named_parts = message.clients.n_parts;
     if (!clients->pass(clients->context, watched->own.nodes[node].id,
@@ -212,7 +214,7 @@ static void on_state(struct watched *watched, const Mha__VipState *state)
         relay_take(&watched->own, state->clients);
         relay_lists(watched->clients);
     }
-    if (!came)
+    if (!came || (watched->others_at[0] && strcmp(watched->others_at, watched->address) != 0))
         return;
     watched->told_parts = 0;
     timer_set(watched->again, clock_now_us() + NOTIFY_AGAIN_US);
@@ -345,6 +347,8 @@ void vip_clients_heard(struct vip_clients *clients, const Mha__VipClients *heard
 {
     struct watched *named = find_watched(clients, heard->address);
 
+    if (heard->n_parts)
+        snprintf(clients->addresses[0].others_at, VIP_ADDRESS_BYTES, "%s", heard->address);
     for (size_t i = 0; i < heard->n_parts; i++)
         relay_list_take(&clients->addresses[0].others, heard->parts[i]);
     for (size_t i = 0; named && i < heard->n_named_parts; i++)

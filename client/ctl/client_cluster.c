@@ -7,6 +7,7 @@
 #include "client/ctl/client_config.h"
 #include "common/base/ip_address.h"
 #include "common/status/addresses.h"
+#include "common/status/node_site.h"
 
 bool client_place_parse(const char *text, struct client_place *out)
 {
@@ -105,6 +106,39 @@ static int compare_names(const void *a, const void *b)
     return strcmp(((const struct client_server *)a)->name, ((const struct client_server *)b)->name);
 }
 
+/* By the first host of the site that has reported; "": none has. */
+static const char *find_site_vip(const Mha__StatusReply *status, const struct site *site)
+{
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const struct site its = node_site(status, status->nodes[i]);
+
+        if (site_is_shared(site, &its) && status->nodes[i]->vip &&
+            ip_host_is_plain(status->nodes[i]->vip->address))
+            return status->nodes[i]->vip->address;
+    }
+    return "";
+}
+
+/* In the order of the servers' names, so that every host prints the same. */
+static void add_site_vips(const Mha__StatusReply *status, struct client_cluster *cluster, struct text *notes)
+{
+    for (unsigned i = 0; i < cluster->server_count && cluster->vip[0]; i++) {
+        const struct site site = node_site(status, status_find_name(status, cluster->servers[i].name));
+        const char *vip = find_site_vip(status, &site);
+        unsigned at = 0;
+
+        while (at < cluster->site_vip_count && strcmp(cluster->site_vips[at], vip) != 0)
+            at++;
+        if (vip[0] && at == cluster->site_vip_count)
+            cluster->site_vips[cluster->site_vip_count++] = vip;
+        else if (!vip[0] && site.name[0])
+            text_add(notes, "%s has not reported, so the virtual IP of the site %s may be missing\n",
+                     CLIENT_WORD(cluster->servers[i].name), CLIENT_WORD(site.name));
+    }
+    if (cluster->site_vip_count == 1)
+        cluster->site_vip_count = 0;
+}
+
 enum error_code client_cluster_read(const Mha__StatusReply *status, struct client_cluster *out,
                                     struct text *notes, struct error *err)
 {
@@ -126,6 +160,7 @@ enum error_code client_cluster_read(const Mha__StatusReply *status, struct clien
         if (status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER)
             TRY(add_server(out, status->nodes[i], notes, err));
     qsort(out->servers, out->server_count, sizeof out->servers[0], compare_names);
+    add_site_vips(status, out, notes);
     out->reader_vip = first_reader_address(status);
     out->jobs_port = find_jobs_port(status, notes);
     return ERR_OK;

@@ -15,8 +15,9 @@
 
 /* Where clients connect. */
 struct route {
-    struct client_place place;
-    bool all_servers; /* instead: the driver chooses among them */
+    unsigned count; /* of several, the driver takes one that fits */
+    struct client_place places[CLIENT_CONFIG_SERVERS_MAX];
+    bool all_servers;
 };
 
 static bool needs_no_escape(const char *text, const char *further)
@@ -38,6 +39,14 @@ static enum error_code check_path(const char *option, const char *path, struct e
         option);
 }
 
+static void add_address(struct route *route, const char *address, unsigned port)
+{
+    struct client_place *place = &route->places[route->count++];
+
+    snprintf(place->host, sizeof place->host, "%s", address);
+    place->port = port;
+}
+
 /* `chooser`: who would have to tell the primary from a replica, and cannot; NULL: it can. */
 static enum error_code find_route(const struct client_cluster *cluster, const struct client_wishes *wishes,
                                   const char *chooser, struct route *out, struct text *notes,
@@ -45,18 +54,19 @@ static enum error_code find_route(const struct client_cluster *cluster, const st
 {
     const char *address = wishes->readers ? cluster->reader_vip : cluster->vip;
 
-    *out = (struct route){.place = wishes->balancer};
+    *out = (struct route){0};
     if (wishes->balancer.host[0]) {
-        if (!out->place.port)
-            out->place.port = cluster->port + wishes->readers;
+        add_address(out, wishes->balancer.host, wishes->balancer.port ?: cluster->port + wishes->readers);
         if (wishes->ca[0])
             text_add(notes,
                      "the servers' certificates must name the balancer; if they do not, run on each database "
                      "host, with any other names too: mhactl certificate renew --tls-name %s\n",
-                     out->place.host);
+                     wishes->balancer.host);
+    } else if (cluster->site_vip_count && !wishes->readers) {
+        for (unsigned i = 0; i < cluster->site_vip_count; i++)
+            add_address(out, cluster->site_vips[i], cluster->port);
     } else if (ip_host_is_plain(address)) {
-        snprintf(out->place.host, sizeof out->place.host, "%s", address);
-        out->place.port = cluster->port;
+        add_address(out, address, cluster->port);
     } else if (chooser) {
         return error_set(
             err, ERR_REFUSED,
@@ -65,6 +75,8 @@ static enum error_code find_route(const struct client_cluster *cluster, const st
             wishes->readers ? "reader address" : "virtual IP", chooser);
     } else {
         out->all_servers = true;
+        for (unsigned i = 0; i < cluster->server_count; i++)
+            out->places[out->count++] = cluster->servers[i].place;
     }
     return ERR_OK;
 }
@@ -90,7 +102,7 @@ static void add_pgbouncer(const struct client_cluster *cluster, const struct cli
         "; Clients pile up during a switchover. For more than this, raise the unit's LimitNOFILE first.\n"
         "max_client_conn = 800\n"
         "ignore_startup_parameters = extra_float_digits\n",
-        CLIENT_WORD(cluster->name), route->place.host, route->place.port,
+        CLIENT_WORD(cluster->name), route->places[0].host, route->places[0].port,
         wishes->listen.host[0] ? wishes->listen.host : "*", wishes->listen.port ?: PGBOUNCER_PORT);
     if (wishes->ca[0])
         text_add(out,
@@ -131,14 +143,13 @@ static void add_place(const struct client_place *place, bool for_java, struct te
 }
 
 /* Up to the question mark. */
-static void begin_url(const struct client_cluster *cluster, const struct client_wishes *wishes,
-                      const struct route *route, const char *scheme, struct text *out)
+static void begin_url(const struct client_wishes *wishes, const struct route *route, const char *scheme,
+                      struct text *out)
 {
     text_add(out, "%s://", scheme);
-    for (unsigned i = 0; i < (route->all_servers ? cluster->server_count : 1); i++) {
+    for (unsigned i = 0; i < route->count; i++) {
         text_add(out, "%s", i ? "," : "");
-        add_place(route->all_servers ? &cluster->servers[i].place : &route->place,
-                  text_after(scheme, "jdbc:") != NULL, out);
+        add_place(&route->places[i], text_after(scheme, "jdbc:") != NULL, out);
     }
     text_add(out, "/");
     quote_add(out, QUOTE_URL, wishes->database);
@@ -152,10 +163,9 @@ static void end_postgresql_url(const struct client_wishes *wishes, struct text *
     text_add(out, "\n");
 }
 
-static void add_libpq(const struct client_cluster *cluster, const struct client_wishes *wishes,
-                      const struct route *route, struct text *out)
+static void add_libpq(const struct client_wishes *wishes, const struct route *route, struct text *out)
 {
-    begin_url(cluster, wishes, route, "postgresql", out);
+    begin_url(wishes, route, "postgresql", out);
     if (!wishes->readers)
         text_add(out, "target_session_attrs=read-write&");
     else if (route->all_servers)
@@ -164,16 +174,17 @@ static void add_libpq(const struct client_cluster *cluster, const struct client_
     end_postgresql_url(wishes, out);
 }
 
-static void add_postgresql_jdbc(const struct client_cluster *cluster, const struct client_wishes *wishes,
-                                const struct route *route, struct text *out)
+static void add_postgresql_jdbc(const struct client_wishes *wishes, const struct route *route,
+                                struct text *out)
 {
-    begin_url(cluster, wishes, route, "jdbc:postgresql", out);
+    begin_url(wishes, route, "jdbc:postgresql", out);
     if (!wishes->readers)
         text_add(out, "targetServerType=primary&");
     else if (route->all_servers)
         text_add(out, "targetServerType=preferSecondary&loadBalanceHosts=true&");
     /* By default it goes by what a host was ten seconds ago. */
-    text_add(out, "%sconnectTimeout=2&tcpKeepAlive=true", route->all_servers ? "hostRecheckSeconds=1&" : "");
+    text_add(out, "%sconnectTimeout=2&tcpKeepAlive=true",
+             route->all_servers || route->count > 1 ? "hostRecheckSeconds=1&" : "");
     end_postgresql_url(wishes, out);
 }
 
@@ -189,7 +200,14 @@ static enum error_code add_mysql_jdbc(const struct client_cluster *cluster,
             err, ERR_INVALID,
             "--database: MariaDB's driver has no escapes in a URL; leave the name out, and choose "
             "the database with setCatalog()");
-    begin_url(cluster, wishes, route, is_mariadbs ? "jdbc:mariadb" : "jdbc:mysql", out);
+    begin_url(wishes, route,
+              !is_mariadbs       ? "jdbc:mysql"
+              : route->count > 1 ? "jdbc:mariadb:sequential"
+                                 : "jdbc:mariadb",
+              out);
+    /* By default it takes all but the first for replicas, and keeps trying to go back. */
+    if (!is_mariadbs && route->count > 1)
+        text_add(out, "failOverReadOnly=false&secondsBeforeRetrySource=0&queriesBeforeRetrySource=0&");
     text_add(out, "connectTimeout=2000&tcpKeepAlive=true");
     if (wishes->ca[0] && is_mariadbs) /* version 2 ignores sslMode */
         text_add(out, "&sslMode=verify-full&useSsl=true&serverSslCert=%s", wishes->ca);
@@ -222,11 +240,16 @@ enum error_code client_config_render(const struct client_cluster *cluster, const
         return error_set(err, ERR_REFUSED,
                          "this cluster runs PostgreSQL, which has one driver; omit --driver");
     TRY(find_route(cluster, wishes, is_pgbouncer ? "PgBouncer" : NULL, &route, notes, err));
+    if (is_pgbouncer && route.count > 1)
+        return error_set(
+            err, ERR_REFUSED,
+            "each site has a virtual IP of its own, and PgBouncer needs one that is always up; set "
+            "HAProxy up with `mhactl client-config haproxy`, and give its address with --balancer");
     if (is_pgbouncer)
         add_pgbouncer(cluster, wishes, &route, out);
     else if (is_jdbc)
-        add_postgresql_jdbc(cluster, wishes, &route, out);
+        add_postgresql_jdbc(wishes, &route, out);
     else
-        add_libpq(cluster, wishes, &route, out);
+        add_libpq(wishes, &route, out);
     return ERR_OK;
 }

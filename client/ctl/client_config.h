@@ -29,7 +29,9 @@ struct client_cluster {
         bool reachable;
     } servers[CLIENT_CONFIG_SERVERS_MAX];
     const char *vip, *reader_vip; /* "": none */
-    unsigned jobs_port;           /* 0: closed, or not at the hosts' own addresses */
+    unsigned site_vip_count;      /* 0, unless the sites have different ones; only the primary's is up */
+    const char *site_vips[CLIENT_CONFIG_SERVERS_MAX];
+    unsigned jobs_port; /* 0: closed, or not at the hosts' own addresses */
 };
 
 /* The options of the command; a text that was not given is "". */

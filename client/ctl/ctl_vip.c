@@ -4,6 +4,7 @@
 
 #include "client/ctl/verbs.h"
 #include "client/setup/host/files.h"
+#include "client/setup/site.h"
 #include "client/setup/vip/edit.h"
 #include "common/base/ip_address.h"
 #include "common/base/run.h"
@@ -73,7 +74,12 @@ static enum ctl_exit set_address(struct ctl *ctl, const struct command_line *lin
     Mha__VipSetRequest request = MHA__VIP_SET_REQUEST__INIT;
     char text[IP_ADDRESS_TEXT_BYTES];
     struct ip_address address;
+    struct error err;
+    struct site site;
 
+    if (setup_site_read(option_value(line, "site"), false, &site, &err) != ERR_OK)
+        return ctl_fail(ctl, CTL_USAGE, "mhactl vip set: %s\n", err.text);
+    request.site = site.name;
     request.address = line->words[0];
     if (!ip_address_parse(request.address, &address))
         return ctl_fail(ctl, CTL_USAGE, "mhactl vip set: \"%s\" %s\n", request.address,
@@ -85,12 +91,16 @@ static enum ctl_exit set_address(struct ctl *ctl, const struct command_line *lin
     return ctl_command(ctl, &request.base, CTL_COMMAND_TIMEOUT_MS);
 }
 
+static const struct usage_option set_options[] = {
+    {"site", "NAME", .help = "only on the hosts of this site; needed if the sites' addresses differ"}, {0}};
+
 static const struct usage set_usage = {
     .name = "vip set",
     .purpose = "change the virtual IP on all database hosts, without a failover",
     .words = {{.value = "ADDRESS", .help = "an unused address of the same family, without a prefix length"}},
     .lacking = "use `mhactl vip set ADDRESS`; `mhactl status` shows the current one",
-    .examples = {"vip set 192.0.2.20"},
+    .options = set_options,
+    .examples = {"vip set 192.0.2.20", "vip set 198.51.100.20 --site west"},
 };
 static const struct ctl_verb set_command = {&set_usage, VERB_ASKS, .run = set_address};
 

@@ -3,6 +3,17 @@
 #include <string.h>
 
 #include "common/base/text.h"
+#include "common/status/node_site.h"
+
+/* Either may be NULL. */
+static bool are_apart(const Mha__StatusReply *status, const Mha__NodeStatus *one,
+                      const Mha__NodeStatus *other)
+{
+    if (!one || !other)
+        return false;
+    const struct site here = node_site(status, one), there = node_site(status, other);
+    return site_is_apart(&here, &there);
+}
 
 /* NULL: the node is unreachable, or has no such address. */
 static const Mha__VipState *state_on(const Mha__NodeStatus *node, const struct status_address *address)
@@ -46,7 +57,9 @@ static void explain_reader(const Mha__StatusReply *status, struct status_address
         return;
     }
     for (size_t i = 0; i < status->n_nodes; i++)
-        if (status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && status->nodes[i] != address->holder)
+        if (status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER &&
+            status->nodes[i] != address->holder &&
+            (state_on(status->nodes[i], address) || !are_apart(status, address->named_by, status->nodes[i])))
             blame_node(address, status->nodes[i]);
 }
 
@@ -71,19 +84,33 @@ static void locate_holder(const Mha__StatusReply *status, struct status_address 
         blame_node(address, address->reader ? address->holder : primary);
 }
 
+static unsigned add_addresses(const Mha__StatusReply *status, const Mha__NodeStatus *node, bool readers,
+                              struct status_address *out, unsigned count)
+{
+    const Mha__VipState *vip = node ? node->vip : NULL;
+
+    for (size_t i = 0; vip && i < (readers ? vip->n_readers : vip->n_additional); i++) {
+        const char *address = (readers ? vip->readers : vip->additional)[i]->address;
+        unsigned at = 0;
+
+        while (at < count && strcmp(out[at].address, address) != 0)
+            at++;
+        if (at < count || count == STATUS_ADDRESSES_MAX)
+            continue;
+        out[count] = (struct status_address){.address = address, .reader = readers, .named_by = node};
+        locate_holder(status, &out[count++]);
+    }
+    return count;
+}
+
 unsigned status_addresses(const Mha__StatusReply *status, struct status_address out[STATUS_ADDRESSES_MAX])
 {
-    const Mha__NodeStatus *self = status_find_name(status, status->self);
-    const Mha__VipState *vip = self ? self->vip : NULL;
-    unsigned count = 0;
+    const Mha__NodeStatus *self = status_find_name(status, status->self), *primary = status_primary(status);
+    unsigned count = add_addresses(status, are_apart(status, self, primary) ? primary : self, false, out, 0);
 
-    for (; vip && count < vip->n_additional + vip->n_readers && count < STATUS_ADDRESSES_MAX; count++) {
-        bool reader = count >= vip->n_additional;
-        const Mha__VipState *state =
-            reader ? vip->readers[count - vip->n_additional] : vip->additional[count];
-
-        out[count] = (struct status_address){.address = state->address, .reader = reader};
-        locate_holder(status, &out[count]);
-    }
+    count = add_addresses(status, self, true, out, count);
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (are_apart(status, self, status->nodes[i]))
+            count = add_addresses(status, status->nodes[i], true, out, count);
     return count;
 }

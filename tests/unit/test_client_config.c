@@ -126,6 +126,39 @@ static void test_the_others(void)
     expect_shown("client_config_others.txt");
 }
 
+static void make_sites(const char *title, const char *version, unsigned port, const char *wests)
+{
+    static Mha__Placement placement[2], *placements[] = {&placement[0], &placement[1]};
+
+    make_cluster(title, version, port, "192.0.2.10", false);
+    for (unsigned i = 0; i < 2; i++) {
+        mha__placement__init(&placement[i]);
+        placement[i].name = it.node[i].name;
+        placement[i].site = s(i ? "west" : "east");
+    }
+    it.state.n_placements = 2;
+    it.state.placements = placements;
+    it.vip[1].address = s(wests);
+}
+
+static void test_sites(void)
+{
+    make_sites("PostgreSQL with an address in each site", "PostgreSQL 15.20", 5432, "198.51.100.10");
+    SHOW("libpq");
+    SHOW("jdbc");
+    SHOW("pgbouncer");
+    SHOW("pgbouncer", .balancer.host = "127.0.0.1");
+    make_sites("MariaDB", "10.11.19-MariaDB", 3306, "198.51.100.10");
+    SHOW("jdbc");
+    SHOW("jdbc", .driver = "mysql");
+    make_sites("the same address in both", "10.11.19-MariaDB", 3306, "192.0.2.10");
+    SHOW("jdbc");
+    make_sites("a site that has not reported", "10.11.19-MariaDB", 3306, "");
+    it.node[1].vip = NULL;
+    SHOW("jdbc");
+    expect_shown("client_config_sites.txt");
+}
+
 static void test_a_joining_host_is_told_of_the_poolers_password(void)
 {
     static struct setup_spec spec = {.role = SETUP_DATABASE, .settings = {{"database.poolers", "\"a:1\""}}};
@@ -194,6 +227,7 @@ int main(void)
     suite = CU_add_suite("client-config", NULL, NULL);
     CU_ADD_TEST(suite, test_haproxy);
     CU_ADD_TEST(suite, test_the_others);
+    CU_ADD_TEST(suite, test_sites);
     CU_ADD_TEST(suite, test_a_joining_host_is_told_of_the_poolers_password);
     CU_ADD_TEST(suite, test_places);
     CU_ADD_TEST(suite, test_wrong_usage);

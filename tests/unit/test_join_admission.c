@@ -307,6 +307,84 @@ static void an_arbiter_gets_the_clusters_key_only_for_an_older_program(void)
     CU_ASSERT(!comes(&admission, "192.0.2.12:1", 0) && strstr(error, "too old"));
 }
 
+static const struct site east = {"east"}, west = {"west"}, far = {"far", true};
+
+/* db1 in east, db3 in west, db5 far away. */
+static struct admission begin_with_sites(bool arbiter, const char *site, bool distant)
+{
+    struct admission admission = begin(arbiter);
+
+    add("db3", "192.0.2.13:7420", false);
+    add("db5", "192.0.2.15:7420", false);
+    members[0].site = &east;
+    members[1].site = &west;
+    members[2].site = &far;
+    cluster.primary = 1;
+    request.site = (char *)site;
+    request.distant = distant;
+    return admission;
+}
+
+static void gets_site(struct admission *admission, const struct site *site)
+{
+    CU_ASSERT(comes(admission, "192.0.2.12:1", 0) && site_equals(&admission->site, site));
+}
+
+static void a_host_names_its_site(void)
+{
+    /* https://github.com/scylladb/scylladb/issues/1760: a node that joined with a default made a site of its own. */
+    struct admission admission = begin_with_sites(false, "", false);
+
+    is_refused(&admission, "has sites (east, west, far); add --site");
+    request.knows_arbiter_key = false;
+    is_refused(&admission, "knows no sites");
+    /* https://github.com/scylladb/scylla-go-driver/issues/302: "DC1" passed for "dc1". */
+    admission = begin_with_sites(false, "West", false);
+    is_refused(&admission, "write --site west");
+    admission = begin_with_sites(false, "a\"b", false);
+    is_refused(&admission, "cannot be a site's name");
+    admission = begin_with_sites(false, "west", true);
+    is_refused(&admission, "is not distant");
+    admission = begin_with_sites(true, "far", false);
+    is_refused(&admission, "an arbiter could not vote there");
+    admission = begin_with_sites(false, "moon", true);
+    cluster.galera = true;
+    request.knows_galera = true;
+    is_refused(&admission, "none can be distant");
+    cluster.galera = false;
+    gets_site(&admission, &(struct site){"moon", true});
+    admission = begin_with_sites(false, "far", false);
+    gets_site(&admission, &far);
+    admission = begin(false);
+    gets_site(&admission, &(struct site){0});
+}
+
+static void a_successor_has_the_site_of_its_predecessor(void)
+{
+    struct admission admission = begin_with_sites(false, "", false);
+
+    CU_ASSERT(admission_replace(&admission, &cluster, "db5", error));
+    gets_site(&admission, &far);
+    cluster.count--; /* which is removed first */
+    request.step = MHA__JOIN_STEP__JOIN_STEP_ENTER;
+    gets_site(&admission, &far);
+
+    admission = begin_with_sites(false, "east", false);
+    CU_ASSERT(admission_replace(&admission, &cluster, "db3", error));
+    gets_site(&admission, &east);
+    admission = begin_with_sites(true, "", false); /* of another kind */
+    CU_ASSERT(admission_replace(&admission, &cluster, "db3", error));
+    is_refused(&admission, "add --site");
+
+    admission = begin_with_sites(false, "", false); /* itself, again */
+    request.name = (char *)"db3";
+    request.address = (char *)"192.0.2.13:7420";
+    gets_site(&admission, &west);
+    add("arb", "192.0.2.14:7420", true); /* three voters, so no replacement was interrupted */
+    CU_ASSERT(admission_replace(&admission, &cluster, "db5", error));
+    is_refused(&admission, "is a member already");
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -323,6 +401,8 @@ int main(void)
     CU_ADD_TEST(suite, the_primary_stays);
     CU_ADD_TEST(suite, mistakes_in_replacing);
     CU_ADD_TEST(suite, the_dead_go_first_and_the_living_last);
+    CU_ADD_TEST(suite, a_host_names_its_site);
+    CU_ADD_TEST(suite, a_successor_has_the_site_of_its_predecessor);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;

@@ -10,6 +10,7 @@
 #include "client/setup/mysql/settings.h"
 #include "client/setup/postgres/postgresql.h"
 #include "client/setup/render.h"
+#include "client/setup/site.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
 
@@ -338,6 +339,59 @@ static void test_hosts_as_they_are_typed(void)
     }
 }
 
+/* https://github.com/EnterpriseDB/repmgr/issues/357, https://github.com/patroni/patroni/issues/894: the rules allowed
+ * replication only from where the first hosts were. */
+static void test_with_a_site_hosts_may_be_in_any_subnet(void)
+{
+    CU_ASSERT_EQUAL(set_up(LIST("192.0.2.10"), NONE, NONE), ERR_OK);
+    CU_ASSERT_EQUAL(setup_site_read("east", false, &spec.site, &err), ERR_OK);
+    CU_ASSERT(accounts_allow("%") && hba_allows(" all "));
+}
+
+/* https://github.com/acassen/keepalived/issues/2505: an address does not work in another subnet. */
+static void test_a_site_in_another_subnet_needs_its_own_address(void)
+{
+    CU_ASSERT_EQUAL(set_up(LIST("203.0.113.10"), NONE, NONE), ERR_OK);
+    spec.role = SETUP_DATABASE;
+    spec.site = (struct site){"west"};
+    spec.vips[0].interface[0] = '\0';
+    CU_ASSERT(vips_place(&spec, &host, &network, &err) && strstr(err.text, "name the interface"));
+    spec.vips[0].inherited = true;
+    CU_ASSERT(vips_place(&spec, &host, &network, &err) && strstr(err.text, "of its own with --vip"));
+    spec.site = (struct site){0};
+    CU_ASSERT_EQUAL(vips_place(&spec, &host, &network, &err), ERR_OK);
+}
+
+static void test_a_site_is_written_once(void)
+{
+    const char *const bad[] = {"",          "a b",    "west\n",         "a\";",
+                               "--distant", "zürich", SITE_PLACEHOLDER, SPRINTF("%064d", 0)};
+    const struct rendering rendering = {&spec, &host, &(struct server_facts){0}};
+    struct text agent = sample("agent.conf"), arbiter = sample("arbiter.conf");
+    struct site site = {"west"};
+    char value[SITE_NAME_BYTES];
+
+    CU_ASSERT(setup_site_take_own(&site, agent.data, false, &err) && strstr(err.text, "without a site"));
+    CU_ASSERT_EQUAL(set_up(LIST("192.0.2.10"), NONE, NONE), ERR_OK);
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+        CU_ASSERT_EQUAL(setup_site_read(bad[i], false, &spec.site, &err), ERR_INVALID);
+    CU_ASSERT_EQUAL(setup_site_read(NULL, true, &spec.site, &err), ERR_INVALID);
+    CU_ASSERT_EQUAL(setup_site_read("eu-west-1a", true, &spec.site, &err), ERR_OK);
+    render_agent(&rendering, true, &agent);
+    CU_ASSERT(setup_site_take_own(&site, agent.data, false, &err) &&
+              strstr(err.text, "in the site eu-west-1a"));
+    site = (struct site){0};
+    CU_ASSERT(setup_site_take_own(&site, agent.data, false, &err) == ERR_OK &&
+              site_equals(&site, &spec.site));
+    spec.site.distant = false;
+    render_arbiter(&rendering, true, &arbiter);
+    CU_ASSERT(conf_get(arbiter.data, "clusters.0.site", value, sizeof value) &&
+              strcmp(value, "eu-west-1a") == 0);
+    CU_ASSERT(!conf_get(arbiter.data, "clusters.0.distant", value, sizeof value));
+    text_free(&agent);
+    text_free(&arbiter);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -354,6 +408,9 @@ int main(void)
     CU_ADD_TEST(suite, test_server_ids);
     CU_ADD_TEST(suite, test_the_server_listens_on_each_family);
     CU_ADD_TEST(suite, test_hosts_as_they_are_typed);
+    CU_ADD_TEST(suite, test_with_a_site_hosts_may_be_in_any_subnet);
+    CU_ADD_TEST(suite, test_a_site_in_another_subnet_needs_its_own_address);
+    CU_ADD_TEST(suite, test_a_site_is_written_once);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
     CU_cleanup_registry();

@@ -1,4 +1,5 @@
 /* A change of the virtual IP: root's rule, one host's steps, and the cluster's. */
+#include "agent/cluster/readers.h"
 #include "agent/cluster/vip.h"
 #include "agent/vip/change.h"
 #include "client/setup/vip/rule.h"
@@ -170,11 +171,11 @@ static void ask(void)
     w.state.history[0].at_us = 1;
     w.report[A].feature_level = LEVEL_OPERATIONS;
     w.report[B].program_version = (char *)"0.2.0";
-    CU_ASSERT_FALSE(policy_request_vip(&w.input, NEW, &command, error, sizeof error));
+    CU_ASSERT_FALSE(policy_request_vip(&w.input, NEW, "", &command, error, sizeof error));
     CU_ASSERT_PTR_NOT_NULL(strstr(error, "b (its agent is 0.2.0)"));
     w.state.level = w.report[B].feature_level = LEVEL_OPERATIONS;
-    CU_ASSERT_FALSE(policy_request_vip(&w.input, NEW "\";", &command, error, sizeof error));
-    CU_ASSERT(policy_request_vip(&w.input, NEW, &command, error, sizeof error) && commit(&command));
+    CU_ASSERT_FALSE(policy_request_vip(&w.input, NEW "\";", "", &command, error, sizeof error));
+    CU_ASSERT(policy_request_vip(&w.input, NEW, "", &command, error, sizeof error) && commit(&command));
     w.vip.change = w.vip_b.change = w.state.vip.id;
 }
 
@@ -224,6 +225,91 @@ static void test_the_primary_moves_only_if_it_alone_fails(void)
     CU_ASSERT_FALSE(primary_stays());
 }
 
+/* A in east with OLD, B in west. */
+static void begin_with_sites(const char *wests)
+{
+    all_well();
+    w.state.level = LEVEL_DOUBT;
+    placements_set(&w.state.placements, &(struct placement){"a", {"east"}});
+    placements_set(&w.state.placements, &(struct placement){"b", {"west"}});
+    w.report[A].vip = &w.vip;
+    w.vip.address = (char *)OLD;
+    w.vip_b.address = (char *)wests;
+}
+
+static void test_each_site_changes_its_own(void)
+{
+    struct cluster_command command;
+    char error[256];
+
+    begin_with_sites(OLD);
+    CU_ASSERT(policy_request_vip(&w.input, NEW, "", &command, error, sizeof error) && command.vip.count == 2);
+    w.report[B].vip = NULL;
+    CU_ASSERT_FALSE(policy_request_vip(&w.input, NEW, "", &command, error, sizeof error));
+    begin_with_sites("198.51.100.10");
+    CU_ASSERT(!policy_request_vip(&w.input, NEW, "", &command, error, sizeof error) &&
+              strstr(error, "--site west"));
+    CU_ASSERT(!policy_request_vip(&w.input, NEW, "West", &command, error, sizeof error) &&
+              strstr(error, "no database host"));
+    CU_ASSERT(policy_request_vip(&w.input, NEW, "west", &command, error, sizeof error) && commit(&command));
+    CU_ASSERT(w.state.vip.count == 1 && cluster_vip_awaits(&w.state.vip, B));
+    CU_ASSERT(!policy_request_vip(&w.input, NEW, "east", &command, error, sizeof error) &&
+              strstr(error, "b has yet to"));
+    CU_ASSERT(policy_request_vip(&w.input, OLD, "west", &command, error, sizeof error));
+}
+
+static void test_another_sites_address_may_be_free(void)
+{
+    Mha__VipState second = MHA__VIP_STATE__INIT, *additional = &second;
+
+    second.address = (char *)OLD6;
+    for (unsigned apart = 0; apart < 2; apart++) {
+        begin_with_sites(apart ? "198.51.100.10" : OLD);
+        w.vip.n_additional = 1;
+        w.vip.additional = &additional;
+        CU_ASSERT_EQUAL(policy_could_hold_address(&w.input, &w.nodes[B - 1]), apart);
+        w.vip.held = false;
+        w.vip.conflict = true;
+        CU_ASSERT_EQUAL(policy_could_hold_address(&w.input, &w.nodes[B - 1]), apart);
+    }
+}
+
+/* Whom A, which leads, gives the reader address that B claims. */
+static uint64_t reader_granted(bool claimed_by_a)
+{
+    static struct readers readers;
+    Mha__ReaderReport report = MHA__READER_REPORT__INIT, own;
+    Mha__ReaderClaim claim = MHA__READER_CLAIM__INIT, *claims = &claim;
+
+    memset(&readers, 0, sizeof readers);
+    claim.address = (char *)NEW;
+    claim.able = true;
+    report.run = report.stamp_us = 1;
+    report.leader = A;
+    report.n_claims = 1;
+    report.claims = &claims;
+    own = report;
+    w.report[B].readers = &report;
+    w.report[A].readers = claimed_by_a ? &own : NULL;
+    readers_decide(&readers, &(struct reader_facts){0}, &w.input);
+    return readers.report.n_grants ? readers.report.grants[0]->node : 0;
+}
+
+static void test_the_leader_grants_other_sites_readers(void)
+{
+    all_well();
+    CU_ASSERT_EQUAL(reader_granted(false), 0);
+    begin_with_sites("198.51.100.10");
+    CU_ASSERT_EQUAL(reader_granted(false), B);
+    w.raft.leader_since_us = NOW_US - E_US; /* the leader before may have given it away */
+    CU_ASSERT_EQUAL(reader_granted(false), 0);
+    begin_with_sites(OLD);
+    CU_ASSERT_EQUAL(reader_granted(true), B);
+    w.state.placements.list[1].site.distant = true;
+    CU_ASSERT_EQUAL(reader_granted(true), A);
+    CU_ASSERT_EQUAL(reader_granted(false), B);
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -234,6 +320,9 @@ int main(void)
         {"a host that has the address has not failed", test_a_host_that_has_the_address_has_not_failed},
         {"nodes are struck off", test_nodes_are_struck_off},
         {"the primary moves only if it alone fails", test_the_primary_moves_only_if_it_alone_fails},
+        {"each site changes its own", test_each_site_changes_its_own},
+        {"another site's address may be free", test_another_sites_address_may_be_free},
+        {"the leader grants other sites' reader addresses", test_the_leader_grants_other_sites_readers},
     };
 
     return run_policy_tests("change of the virtual IP", tests, sizeof tests / sizeof tests[0]);

@@ -5,6 +5,7 @@
 
 #include "agent/api/parts.h"
 #include "agent/api/requests/table.h"
+#include "agent/cluster/sites.h"
 #include "agent/cluster/vip.h"
 #include "common/base/clock.h"
 #include "common/base/message.h"
@@ -47,7 +48,7 @@ static void ask_self(struct vip_set *set, const Mha__VipSetRequest *question)
         agent_check_vip(agent, &set->editor, question->address, question->in_service);
 }
 
-static void ask_all_nodes(struct vip_set *set)
+static void ask_nodes(struct vip_set *set, const struct cluster_vip *change)
 {
     const struct policy_input *input = &set->agent->step.input;
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
@@ -57,12 +58,15 @@ static void ask_all_nodes(struct vip_set *set)
     question.local = true;
     question.in_service = strcmp(question.address, policy_vip_in_service(input)) == 0;
     message_set_body(&request.base, &question.base);
-    ask_self(set, &question);
+    if (cluster_vip_awaits(change, input->self->id))
+        ask_self(set, &question);
+    else
+        cast_vote(add_vote(set, input->self->name), "");
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         struct vip_vote *vote;
 
-        if (node->self || node->arbiter || !policy_node_reachable(input, node))
+        if (node->self || !cluster_vip_awaits(change, node->id) || !policy_node_reachable(input, node))
             continue;
         vote = add_vote(set, node->name);
         if (!forward_send(set->forwards, node->id, &request, ANSWER_US, on_answered, vote))
@@ -103,7 +107,8 @@ static void check_address(struct api_parts *parts, const struct requester *reque
     if (set->asked)
         snprintf(error, sizeof error, "another change of the virtual IP is being checked; try again");
     else if (!asked->vip->local &&
-             policy_request_vip(&agent->step.input, address, &command, error, sizeof error) &&
+             policy_request_vip(&agent->step.input, address, asked->vip->site, &command, error,
+                                sizeof error) &&
              (owner = member_at(agent, address)))
         snprintf(error, sizeof error, "nothing was changed: %s is the address of the member %s", address,
                  owner);
@@ -115,7 +120,7 @@ static void check_address(struct api_parts *parts, const struct requester *reque
     if (asked->vip->local)
         ask_self(set, asked->vip);
     else
-        ask_all_nodes(set);
+        ask_nodes(set, &command.vip);
     agent_wake(agent);
 }
 
@@ -161,13 +166,23 @@ void vip_set_stop(struct vip_set *set)
 
 static void describe_vip(const Mha__ControlRequest *asked, char *text, size_t size)
 {
-    snprintf(text, size, "a change of the virtual IP to %s", asked->vip->address);
+    snprintf(text, size, "a change of the virtual IP%s%s to %s", asked->vip->site[0] ? " of " : "",
+             asked->vip->site, asked->vip->address);
 }
 
 static bool accept_vip(struct agent *agent, const Mha__ControlRequest *asked, struct proposal *out)
 {
-    return policy_request_vip(&agent->step.input, asked->vip->address, &out->command, out->error,
-                              sizeof out->error);
+    return policy_request_vip(&agent->step.input, asked->vip->address, asked->vip->site, &out->command,
+                              out->error, sizeof out->error);
+}
+
+/* NULL, unless it is one of those that are to change. */
+static const struct policy_node *if_concerned(const struct policy_input *input, const struct outcome *outcome,
+                                              const struct policy_node *node)
+{
+    const char *site = outcome->asked->vip->site;
+
+    return !site[0] || strcmp(site, policy_site(input, node)->name) == 0 ? node : NULL;
 }
 
 /* Without one, the command does not wait for a holder. */
@@ -179,7 +194,10 @@ static void note_primary(const struct agent *agent, struct outcome *outcome)
 static bool vip_seen(const struct agent *agent, struct outcome *outcome)
 {
     const struct policy_input *input = &agent->step.input;
-    const struct policy_node *holder = policy_vip_holder(input);
+    const struct policy_node *holder = if_concerned(input, outcome, policy_vip_holder(input));
+    const struct policy_node *primary = policy_find_node(input, agent->state.primary.node);
+    const char *site = outcome->asked->vip->site;
+    bool elsewhere = site[0] && primary && !if_concerned(input, outcome, primary);
     const struct cluster_vip *vip = &agent->state.vip;
     const char *address = outcome->asked->vip->address;
 
@@ -190,7 +208,10 @@ static bool vip_seen(const struct agent *agent, struct outcome *outcome)
                  vip->address);
         return true;
     }
-    outcome_done(outcome, "the virtual IP is %s, held by %s", address, holder ? holder->name : "nobody");
+    outcome_done(outcome, "the virtual IP%s%s is %s, held by %s", site[0] ? " of " : "", site, address,
+                 holder      ? holder->name
+                 : elsewhere ? "nobody while the primary is in another site"
+                             : "nobody");
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
 
@@ -208,7 +229,7 @@ static bool vip_seen(const struct agent *agent, struct outcome *outcome)
             return false;
     }
     return outcome->error[0] ||
-           (holder ? strcmp(policy_vip_in_service(input), address) == 0 : !outcome->had_primary);
+           (holder ? strcmp(policy_vip_in_service(input), address) == 0 : elsewhere || !outcome->had_primary);
 }
 
 /* From the proposal until the replicas, and then the primary, have succeeded or failed. */

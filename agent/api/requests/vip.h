@@ -1,4 +1,4 @@
-/* vip.h - `mhactl vip set`: the leader has every reachable database host judge the address before it
+/* vip.h - `mhactl vip set`: the leader has every reachable host that is to change judge the address before it
  * proposes anything, and the agent that was asked reports the outcome. */
 #ifndef MHA_API_REQUESTS_VIP_H
 #define MHA_API_REQUESTS_VIP_H

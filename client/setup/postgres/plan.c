@@ -245,7 +245,7 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
     snprintf(login->address, sizeof login->address, "%s", spec->vips[0].address);
     memcpy(login->password, spec->replication_password, sizeof login->password);
     memcpy(login->ca, spec->tls.ca, sizeof login->ca);
-    if (spec->no_vip)
+    if (spec->no_vip || spec->site.name[0]) /* its site's address need not be the primary's */
         code = server_find_primary(&plan->host, spec, FAILOVER_MS, login, err);
     else
         server_name_primary(spec, login);

@@ -105,7 +105,9 @@ static bool find_primary(struct setup_plan *plan, const char *conf)
     struct server_login *login = &plan->primary;
     char path[SETUP_PATH_BYTES];
 
-    if (!conf_get(conf, "vip.address", login->address, sizeof login->address))
+    /* Its site's address need not be the primary's. */
+    if (conf_get(conf, "site", path, sizeof path) ||
+        !conf_get(conf, "vip.address", login->address, sizeof login->address))
         login->address[0] = '\0';
     if (!conf_get(conf, "database.replication_user", login->user, sizeof login->user) ||
         !conf_get(conf, "database.replication_password_file", path, sizeof path) ||
