@@ -226,6 +226,29 @@ def test_the_queue_alone():
     assert "correct mha4rdb_server" in plan(*map(member, NAMES), server="none")["refusals"][0]
 
 
+SITES = {"db1": {"site": "east"}, "db2": {"site": "west", "site_vip": "198.51.100.10", "distant": "true"}, "arb": {"site": "north"}}
+
+
+def test_each_host_names_its_site():
+    made = plan(*map(blank, NAMES), own=SITES)
+    assert made["setups"][0]["arguments"][-5:] == ["--vip=192.0.2.10", "--node", "db1", "--site", "east"]
+    assert [join["options"] for join in made["joins"]] == [
+        ["--distant", "--vip=198.51.100.10", "--node", "db2", "--site", "west"], ["--arbiter", "--node", "arb", "--site", "north"]]
+    assert not made["completes"]
+    assert not plan(*(member(name, vip={"address": "198.51.100.10"}) for name in NAMES), own=SITES)["refusals"]
+    assert "main site first" in plan(*map(blank, ("db2", "db1", "arb")), own=SITES)["refusals"][0]
+
+
+@pytest.mark.parametrize("host, values, mistake", [
+    ("arb", {}, "arb lacks mha4rdb_site"), ("arb", {"site": "East"}, "spelling"), ("arb", {"site": "a b"}, "a name has"),
+    ("arb", SITES["db2"], "cannot be in a distant site"), ("db2", {"site": "west", "distant": "far"}, "true or false"),
+    ("db2", {"site": "east", "site_vip": "192.0.2.9"}, "the same on all database hosts"),
+    ("db2", {"site": "west", "site_vip": "x"}, "is not an address")])
+def test_mistakes_in_sites(host, values, mistake):
+    found, = inventory(own={**SITES, host: values})["mistakes"]
+    assert mistake in found
+
+
 def test_packages_on_red_hat():
     made = plan(blank("db1", "server postgresql\nmajor 16\n", manager="dnf"), blank("arb", manager="dnf"), server="postgresql")
     assert [step["packages"] for step in made["installs"]] == [

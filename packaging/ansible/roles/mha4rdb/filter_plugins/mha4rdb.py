@@ -12,7 +12,7 @@ import re
 SERVERS = {"mariadb": "mariadb", "galera": "mariadb", "mysql": "mysql", "postgresql": "postgresql", "none": None}
 OF_CLUSTER = ("cluster", "server", "vip", "reader_vip", "arbiter", "setup_options")
 OF_RUN = ("group", "upgrade", "wait_s", "repository", "repository_key")
-OF_HOST = ("node", "address", "replaces", "host_options", "packages")
+OF_HOST = ("node", "address", "site", "distant", "site_vip", "replaces", "host_options", "packages")
 LISTS = ("setup_options", "host_options", "packages")
 NAME = re.compile(r"(?!\.\.?$)[A-Za-z0-9_.-]{1,63}")
 FIRST_RELEASE = (0, 4)  # whose mhactl reports changes, and reads a code from standard input
@@ -50,7 +50,7 @@ def check_values(values):
             yield "there is no variable mha4rdb_%s; docs/ansible.md lists them" % name
         elif name in LISTS and not isinstance(value, list):
             yield "mha4rdb_%s must be a list" % name
-        elif name in ("cluster", "node", "replaces") and not NAME.fullmatch(str(value)):
+        elif name in ("cluster", "node", "site", "replaces") and not NAME.fullmatch(str(value)):
             yield 'mha4rdb_%s is "%s": a name has up to 63 letters, digits, "_", "." and "-"' % (name, value)
 
 
@@ -96,13 +96,41 @@ def check_hosts(play, own, hosts, batch):
                 yield "mha4rdb_%s must be the same on all hosts, but %s has another value" % (name, host)
 
 
+def is_distant(values):
+    return TRUTH.get(str(values.get("distant", False)).lower())
+
+
+def check_sites(play, hosts, vips):
+    """mhactl would refuse most of this too, but only once the cluster has begun."""
+    first = {}  # by the site's name in lower case: (its name, whether it is distant), and a database host's addresses
+    for host, values in hosts.items():
+        site, own = str(values.get("site", "")), as_list(values.get("site_vip"))
+        if is_distant(values) is None:
+            yield "mha4rdb_distant must be true or false"
+        if not site:
+            if is_distant(values) or own or any("site" in other for other in hosts.values()):
+                yield "%s lacks mha4rdb_site: give it to all hosts, or to none" % host
+            continue
+        if first.setdefault(site.lower(), (site, is_distant(values))) != (site, is_distant(values)):
+            yield "the hosts of the site %s differ in its spelling, or in mha4rdb_distant" % site
+        if host == str(play.get("arbiter")):
+            if is_distant(values):
+                yield "the arbiter %s is there to vote, and cannot be in a distant site" % host
+        elif first.setdefault((site, "vip"), own) != own:
+            yield "mha4rdb_site_vip must be the same on all database hosts of the site %s" % site
+        elif own and not vips:
+            yield "mha4rdb_site_vip needs an address in mha4rdb_vip"
+        yield from ('the virtual IP "%s" is not an address' % address for address in own if not ip_of(address))
+
+
 def mha4rdb_inventory(variables, host, hostvars, groups, batch):
     """variables: the role's, as `host` has them. batch: the hosts that may be changed."""
     play = ours(variables)
     hosts = {name: ours(hostvars[name]) for name in groups.get(play["group"], [])}
     vips = [] if play.get("vip") == "none" else as_list(play.get("vip"))
     readers = as_list(play.get("reader_vip"))
-    mistakes = [*check_values(play), *check_cluster(play, vips, readers), *check_hosts(play, ours(hostvars[host]), hosts, batch)]
+    mistakes = [*check_values(play), *check_cluster(play, vips, readers), *check_hosts(play, ours(hostvars[host]), hosts, batch),
+                *check_sites(play, hosts, vips)]
     return {"mistakes": list(dict.fromkeys(mistakes)), "cluster": str(play.get("cluster")), "server": play.get("server"),
             "vips": vips, "readers": readers, "arbiter": str(play.get("arbiter") or ""), "setup_options": as_list(play.get("setup_options")),
             "upgrade": TRUTH.get(str(play["upgrade"]).lower()), "batch": list(batch), "names": list(hosts),
@@ -150,6 +178,7 @@ class Host:
         self.node = self.status.get("self") or self.configured.get(inventory["cluster"]) or wanted_node
         self.identity = members_of(self.status).get(self.node)  # None: it is not known to be a member
         self.replaces = str(self.wanted.get("replaces", ""))
+        self.site_vips = [] if self.is_arbiter else as_list(self.wanted.get("site_vip"))
         self.is_old = any(release_of(version) < FIRST_RELEASE for version in found["mhactl"])
 
     def runs_before(self, release):
@@ -163,6 +192,7 @@ class Host:
 
     def options(self):
         return ["--node", self.node, *(["--address", str(self.wanted["address"])] if "address" in self.wanted else []),
+                *(["--site", str(self.wanted["site"])] if "site" in self.wanted else []),
                 *(["--no-database"] if self.is_queue else []), *as_list(self.wanted.get("host_options"))]
 
     def packages(self, server):
@@ -212,7 +242,7 @@ def check_host(host, inventory, others):
         if other.node == host.replaces:
             yield "%s is to replace %s, which is still in the inventory" % (name, other.name)
     addresses = [ip_of(address) for address in found["address"]]
-    for vip in inventory["vips"] + inventory["readers"]:
+    for vip in inventory["vips"] + inventory["readers"] + host.site_vips:
         if not host.has_traces and ip_of(vip) in addresses:
             yield "the virtual IP %s is an address of %s: give an unused one" % (vip, name)
     address = ip_of(str(host.wanted.get("address")))
@@ -223,7 +253,8 @@ def check_host(host, inventory, others):
 def check_existing(inventory, hosts, inviter):
     cluster, status, members = inventory["cluster"], inviter.status, members_of(inviter.status)
     vip = (status.get("vip") or {}).get("address")
-    if ip_of(vip or "") != ip_of("".join(inventory["vips"][:1])):
+    wanted = [inventory["vips"], *(as_list(values["site_vip"]) for values in inventory["hosts"].values() if values.get("site_vip"))]
+    if ip_of(vip or "") not in [ip_of("".join(addresses[:1])) for addresses in wanted]:
         yield "the virtual IP of %s is %s, and the role does not change it: correct mha4rdb_vip, or see mhactl vip set" % (cluster, vip or "none")
     for key, server, kind in (("galera", "galera", "Galera cluster"), ("no_database", "none", "cluster without a database")):
         if bool(status.get(key)) != (inventory["server"] == server):
@@ -250,6 +281,8 @@ def check_founding(inventory, hosts, founder):
         yield "%s cannot be reached, and may be a member of %s: a cluster is begun only if all its hosts respond" % (", ".join(missing), cluster)
     elif founder not in inventory["batch"]:
         yield "%s does not exist yet, and its first database host, %s, is not in this run" % (cluster, founder)
+    if is_distant(inventory["hosts"][founder]):
+        yield "%s would begin the cluster, and is distant: list a host of the main site first" % founder
     for host in hosts:
         if host.replaces and not traces:
             yield "%s is to replace %s, but no host is a member of %s" % (host.name, host.replaces, cluster)
@@ -271,8 +304,8 @@ def check_data(hosts, source, is_founder):
 
 def setup_arguments(inventory, founder):
     return ["setup", "--cluster", inventory["cluster"], "--yes", *(["--galera"] if inventory["server"] == "galera" else []),
-            *(["--vip=" + vip for vip in inventory["vips"]] or ["--no-vip"]), *("--reader-vip=" + vip for vip in inventory["readers"]),
-            *inventory["setup_options"], *founder.options()]
+            *(["--vip=" + vip for vip in founder.site_vips or inventory["vips"]] or ["--no-vip"]),
+            *("--reader-vip=" + vip for vip in inventory["readers"]), *inventory["setup_options"], *founder.options()]
 
 
 def join_of(host, members):
@@ -282,7 +315,8 @@ def join_of(host, members):
     if not (replaces or unknown or (host.identity and not host.is_old and host.lacks_data())):
         return None
     kind = ["--arbiter"] if host.is_arbiter else []
-    return {"host": host.name, "invite": kind + (["--replace", host.replaces] if replaces else []), "options": kind + host.options()}
+    site = ["--distant"] * is_distant(host.wanted) + ["--vip=" + vip for vip in host.site_vips]
+    return {"host": host.name, "invite": kind + (["--replace", host.replaces] if replaces else []), "options": kind + site + host.options()}
 
 
 def upgrade_of(host):
@@ -341,7 +375,8 @@ def mha4rdb_plan(inventory, results):
         "joins": [join for join in joins.values() if join],
         "late_upgrades": [upgrade_of(host) for host in old if host not in early],
         # Then the cluster must be redundant at the end.
-        "completes": bool(new) and not unreachable and len(hosts) >= 3 and all(host.identity or host in new for host in hosts),
+        "completes": (bool(new) and not unreachable and sum(not is_distant(host.wanted) for host in hosts) >= 3
+                      and all(host.identity or host in new for host in hosts)),
     }
 
 
