@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "common/base/site.h"
-#include "control.pb-c.h"
+#include "common/status/status.h"
 
 static inline bool status_has_sites(const Mha__StatusReply *status)
 {
@@ -22,6 +22,15 @@ static inline struct site node_site(const Mha__StatusReply *status, const Mha__N
             site.distant = status->state->placements[i]->distant;
         }
     return site;
+}
+
+/* It is not meant to vote or acknowledge while the primary stays where it is. */
+static inline bool node_is_far(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    const Mha__NodeStatus *primary = status_primary(status);
+    struct site its = node_site(status, node), primarys = primary ? node_site(status, primary) : its;
+
+    return node != primary && site_is_far(&its, &primarys);
 }
 
 #endif
