@@ -5,6 +5,7 @@
 
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/restore.h"
+#include "agent/cluster/site_vip.h"
 #include "agent/cluster/vip.h"
 
 /* What leads to the opening failed: it is begun again after this. */

@@ -31,13 +31,6 @@ static const char *last_address(const struct policy_node *node)
     return node && node->report && node->report->vip ? node->report->vip->address : "";
 }
 
-bool policy_vips_are_apart(const struct policy_input *input, const struct policy_node *one,
-                           const struct policy_node *other)
-{
-    return site_is_apart(policy_site(input, one), policy_site(input, other)) && last_address(one)[0] &&
-           last_address(other)[0] && strcmp(last_address(one), last_address(other)) != 0;
-}
-
 /* One that has not been heard is taken to have what its neighbours have. */
 static bool is_known_to_share(const struct policy_input *input, const struct site *site)
 {

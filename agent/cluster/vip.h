@@ -23,10 +23,6 @@ Mha__VipProgress policy_vip_progress(const struct policy_input *input, const str
  * others find the address unused. */
 bool policy_may_change_vip(const struct policy_input *input);
 
-/* The two are in different sites, and by their last reports each site has addresses of its own. Either may be NULL. */
-bool policy_vips_are_apart(const struct policy_input *input, const struct policy_node *one,
-                           const struct policy_node *other);
-
 /* There is a writable primary, which should hold one. */
 bool policy_vip_is_due(const struct policy_input *input);
 /* The reachable node that holds a virtual IP, the primary before any other; NULL: none. */

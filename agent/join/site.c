@@ -60,11 +60,11 @@ static bool judge_site(const struct admission_cluster *cluster, bool arbiter, st
         return text_refuse(error, ADMISSION_TEXT_BYTES,
                            "the site %s is distant, so an arbiter could not vote there; put it in another",
                            site->name);
-    if (site->distant && cluster->galera)
+    if (site->distant && (cluster->galera || cluster->queue_only))
         return text_refuse(
             error, ADMISSION_TEXT_BYTES,
-            "every node of Galera takes part in each commit, so none can be distant; leave out "
-            "--distant");
+            "%s waits for other hosts wherever they are, so none can be distant; leave out --distant",
+            cluster->galera ? "Galera" : "the job queue");
     return true;
 }
 

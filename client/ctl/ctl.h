@@ -135,8 +135,6 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
 /* How far a host that joins is, by its own program's status; join_progress.c */
 enum join_progress { JOIN_GOES_ON, JOIN_WANTS_COPY, JOIN_COPIES, JOIN_IS_REFUSED, JOIN_DONE };
 enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size);
-/* From the primary, so that it gets no vote and cannot take over. */
-bool join_is_far(const Mha__StatusReply *status, const Mha__NodeStatus *node);
 
 /* The command for each host that a cluster of two and an arbiter lacks; nothing where it lacks none.
  * ctl_invite.c */

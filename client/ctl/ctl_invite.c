@@ -4,6 +4,7 @@
 #include "client/setup/site.h"
 #include "common/base/shell.h"
 #include "common/status/galera.h"
+#include "common/status/node_site.h"
 
 #define INVITE_COMMAND_BYTES 500
 
@@ -91,7 +92,7 @@ enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *
         bool is_arbiter = status->nodes[i]->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
 
         arbiters += is_arbiter;
-        data += !is_arbiter && !join_is_far(status, status->nodes[i]);
+        data += !is_arbiter && !node_is_far(status, status->nodes[i]);
     }
     if (servers > 2 && servers > data)
         return print_unmanaged(ctl, servers - data);

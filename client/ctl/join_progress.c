@@ -1,27 +1,8 @@
 /* How far a host that joins has come, by the status of its own agent or arbiter. Pure. */
 #include "client/ctl/ctl.h"
 #include "common/status/galera.h"
-#include "common/status/node_site.h"
 
 #define GALERA_STARTS_TRIED 2
-
-bool join_is_far(const Mha__StatusReply *status, const Mha__NodeStatus *node)
-{
-    const Mha__NodeStatus *primary = status_primary(status);
-    struct site here = primary ? node_site(status, primary) : (struct site){0},
-                there = node_site(status, node);
-
-    return site_is_far(&here, &there);
-}
-
-static unsigned count_near(const Mha__StatusReply *status)
-{
-    unsigned count = 0;
-
-    for (size_t i = 0; i < status->n_nodes; i++)
-        count += !join_is_far(status, status->nodes[i]);
-    return count;
-}
 
 /* Its server is empty, and the primary's log does not go back to the beginning: nothing is lost with what it
  * has, so that no further question is needed. */
@@ -53,7 +34,7 @@ static enum join_progress galera_progress(const Mha__StatusReply *status, const 
     bool synced = galera->phase == MHA__GALERA_PHASE__GALERA_RUNNING && galera_state_is_ready(galera);
     bool has_role = status_primary(status) == node || galera->several_writers || node->database->read_only;
 
-    if (synced && has_role && (node->voter || count_near(status) == 2)) {
+    if (synced && has_role && (node->voter || status->n_nodes == 2)) {
         snprintf(text, size, "%s %s, and its server is in sync", status->self,
                  node->voter ? "votes" : "is a member");
         return JOIN_DONE;
@@ -80,8 +61,7 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
 {
     const Mha__NodeStatus *node = status_find_name(status, status->self);
     const Mha__DbObservation *db = node ? node->database : NULL;
-    bool is_far = node && join_is_far(status, node);
-    bool needs_no_vote = is_far || (node && !node->voter && count_near(status) == 2);
+    bool waits_for_third = node && !node->voter && status->n_nodes == 2;
 
     if (!status->formed || !node || status->removed[0] || !status->leader[0]) {
         snprintf(text, size, "%s is waiting for the members", status->self);
@@ -90,15 +70,15 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
     if (node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER) {
         bool votes = node->voter && !status->changing[0];
         snprintf(text, size, "%s %s", status->self,
-                 votes           ? "votes"
-                 : needs_no_vote ? "is a member"
-                                 : "is a member and is catching up");
-        return needs_no_vote || votes ? JOIN_DONE : JOIN_GOES_ON;
+                 votes             ? "votes"
+                 : waits_for_third ? "is a member"
+                                   : "is a member and is catching up");
+        return waits_for_third || votes ? JOIN_DONE : JOIN_GOES_ON;
     }
     if (status->no_database) { /* its queue is switched on only after this */
         snprintf(text, size, "%s %s%s", status->self, node->voter ? "votes" : "is a member",
                  node->in_sync ? ", and has the job queue" : "; `mhactl status` shows when its queue serves");
-        return node->voter || needs_no_vote ? JOIN_DONE : JOIN_GOES_ON;
+        return node->voter || waits_for_third ? JOIN_DONE : JOIN_GOES_ON;
     }
     if (db && db->galera)
         return galera_progress(status, node, text, size);
@@ -119,9 +99,8 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
         return JOIN_DONE;
     }
     /* Not as it did before it came: by its agent's word. */
-    if (needs_no_vote && db && db->source_epoch && db->receiving && db->applying) {
-        snprintf(text, size, "%s is a member, and its server is replicating%s", status->self,
-                 is_far ? "; it is far from the primary, so it neither votes nor acknowledges" : "");
+    if (waits_for_third && db && db->source_epoch && db->receiving && db->applying) {
+        snprintf(text, size, "%s is a member, and its server is replicating", status->self);
         return JOIN_DONE;
     }
     if (wants_copy(status, db)) {

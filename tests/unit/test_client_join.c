@@ -88,27 +88,6 @@ static void arbiter(void)
     says(JOIN_DONE, "arb is a member");
 }
 
-static void distant_host(void)
-{
-    Mha__Placement placement = MHA__PLACEMENT__INIT, *placements = &placement;
-
-    placement.name = s("db2");
-    placement.site = s("far");
-    placement.distant = true;
-    ask_at(1, 3, 1);
-    it.state.n_placements = 1;
-    it.state.placements = &placements;
-    it.node[1].in_sync = false;
-    says(JOIN_GOES_ON, "db2: ");
-    it.database[1].source_epoch = 7;
-    says(JOIN_DONE, "it neither votes nor acknowledges");
-
-    ask_at(2, 3, 2); /* it is no third voter */
-    it.state.n_placements = 1;
-    it.state.placements = &placements;
-    says(JOIN_DONE, "arb is a member");
-}
-
 int main(void)
 {
     CU_pSuite suite;
@@ -120,7 +99,6 @@ int main(void)
     CU_add_test(suite, "database host as the third", database_host_as_the_third);
     CU_add_test(suite, "empty server without the logs", empty_server_without_the_logs);
     CU_add_test(suite, "arbiter", arbiter);
-    CU_add_test(suite, "distant host", distant_host);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;
