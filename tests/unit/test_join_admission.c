@@ -307,7 +307,7 @@ static void an_arbiter_gets_the_clusters_key_only_for_an_older_program(void)
     CU_ASSERT(!comes(&admission, "192.0.2.12:1", 0) && strstr(error, "too old"));
 }
 
-static const struct site east = {"east"}, west = {"west"}, far = {"far", true};
+static const struct site east = {"east", false}, west = {"west", false}, far = {"far", true};
 
 /* db1 in east, db3 in west, db5 far away. */
 static struct admission begin_with_sites(bool arbiter, const char *site, bool distant)

@@ -353,7 +353,7 @@ static void test_a_site_in_another_subnet_needs_its_own_address(void)
 {
     CU_ASSERT_EQUAL(set_up(LIST("203.0.113.10"), NONE, NONE), ERR_OK);
     spec.role = SETUP_DATABASE;
-    spec.site = (struct site){"west"};
+    spec.site = (struct site){"west", false};
     spec.vips[0].interface[0] = '\0';
     CU_ASSERT(vips_place(&spec, &host, &network, &err) && strstr(err.text, "name the interface"));
     spec.vips[0].inherited = true;
@@ -368,7 +368,7 @@ static void test_a_site_is_written_once(void)
                                "--distant", "zürich", SITE_PLACEHOLDER, SPRINTF("%064d", 0)};
     const struct rendering rendering = {&spec, &host, &(struct server_facts){0}};
     struct text agent = sample("agent.conf"), arbiter = sample("arbiter.conf");
-    struct site site = {"west"};
+    struct site site = {"west", false};
     char value[SITE_NAME_BYTES];
 
     CU_ASSERT(setup_site_take_own(&site, agent.data, false, &err) && strstr(err.text, "without a site"));
