@@ -42,8 +42,7 @@ bool raft_membership_is_single_change(const struct raft_membership *from, const 
         }
         stay++;
         const struct raft_member *before = &from->members[was];
-        if ((before->kind == RAFT_ARBITER && member->kind != RAFT_ARBITER) ||
-            (before->voter && !member->voter))
+        if (before->kind == RAFT_ARBITER && member->kind != RAFT_ARBITER)
             return false;
         changes += (unsigned)(before->voter != member->voter) + (before->kind != member->kind);
     }

@@ -70,7 +70,7 @@
  *
  * A MEMBERSHIP entry holds the whole membership as the owner encodes it; `decode_membership` reads it. It
  * counts from the moment it stands in the log, until a truncation takes it away again. One change at a time,
- * by one member: add a learner, make a learner that has caught up a voter, remove a member, change a
+ * by one member: add a learner, make a learner that has caught up a voter or a voter a learner, remove a member, change a
  * member's particulars (same ids and votes), make another member an arbiter. A leader that removed itself leads until that is
  * committed, without counting itself, and then steps down.
  *

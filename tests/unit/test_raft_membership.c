@@ -12,7 +12,8 @@ static void test_single_changes(void)
     CU_ASSERT_TRUE(SINGLE(without(three, B)));
     CU_ASSERT_FALSE(SINGLE(without(without(three, B), X)));
     CU_ASSERT_FALSE(SINGLE(with(without(three, B), C, RAFT_DATA, false)));
-    CU_ASSERT_FALSE(SINGLE(with(three, B, RAFT_DATA, false))); /* a vote is not taken away alone */
+    CU_ASSERT_TRUE(SINGLE(with(three, B, RAFT_DATA, false)));
+    CU_ASSERT_FALSE(SINGLE(with(with(three, B, RAFT_DATA, false), X, RAFT_ARBITER, false)));
     CU_ASSERT_TRUE(SINGLE(with(three, B, RAFT_ARBITER, true)));
     CU_ASSERT_FALSE(SINGLE(with(three, X, RAFT_DATA, true))); /* it may lack the state */
     CU_ASSERT_FALSE(SINGLE(without(with(three, B, RAFT_ARBITER, true), X)));
