@@ -144,7 +144,7 @@ static const struct policy_node *next_to_join(const struct policy_tracker *track
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         if (!policy_is_near(tracker, input, node) || has_better_member(tracker, input, node) ||
-            policy_separation(input, node) == SEPARATION_FAR)
+            (policy_separation(input, node) == SEPARATION_FAR && node->id != input->state->switchover.to))
             continue;
         if (!next || joins_before(tracker, input, node, next))
             next = node;
@@ -665,9 +665,11 @@ void policy_keep_sync_set(struct policy_tracker *tracker, const struct policy_in
     }
     /* While a change of the set is in the log it may count already: the rule in the server may not be
      * weakened, nor may what was observed during an operation on it count. */
-    if ((!input->db->open && !policy_awaited_elsewhere(tracker, input)) || input->state->switchover.id ||
-        input->proposal_pending || input->db_busy)
+    if ((!input->db->open && !policy_awaited_elsewhere(tracker, input)) || input->proposal_pending ||
+        input->db_busy)
         return;
+    if (input->state->switchover.id && (sync->acks > 0 || policy_may_lose(input)))
+        return; /* otherwise its target has yet to join */
     if (input->settings.durability_available && (sync->acks > 0 || input->db->acks > 0)) {
         wait_for_nobody(input, output);
     } else if (sync->acks > 0) {
