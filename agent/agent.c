@@ -5,6 +5,7 @@
 
 #include "agent/api/links/jobs.h"
 #include "agent/cluster/stalls.h"
+#include "agent/cluster/votes.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
@@ -141,6 +142,14 @@ static void name_former_members(struct agent *agent)
         agent_propose(agent, &command, &err); /* or in a later step */
 }
 
+static void pass_votes(struct agent *agent)
+{
+    const struct policy_input *input = &agent->step.input;
+
+    for (const struct policy_node *node = input->nodes; node < input->nodes + input->node_count; node++)
+        group_wish_vote(agent->group, node->name, policy_wish_vote(input, &agent->step.output, node));
+}
+
 static void run_step(evutil_socket_t fd, short what, void *context)
 {
     struct agent *agent = context;
@@ -155,6 +164,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     agent_pass_brake(agent);
     agent_pass_source_rows(agent);
     step_decide(&agent->step, &agent->tracer);
+    pass_votes(agent);
     agent_carry_out(agent);
     if (agent->vip)
         agent_follow_vip(agent);

@@ -227,6 +227,11 @@ static void check_across_keys(const struct setting_reading *at)
     if (out->durability_available && !has_commit_rule(out))
         setting_fail_at(at, "durability", "durability = \"available\" has no meaning for %s; remove it",
                         out->database.kind->queue_only ? out->database.kind->words.product : "Galera");
+    if (out->group.site.distant && !has_commit_rule(out))
+        setting_fail_at(at, "distant",
+                        "with %s commits wait for other hosts wherever they are, so no site can be distant; "
+                        "remove \"distant\"",
+                        out->database.kind->queue_only ? out->database.kind->words.product : "Galera");
     if (out->vips.readers.count && out->database.kind->queue_only)
         setting_fail_at(at, "vip", NO_DATABASE ", and so no readers; remove \"readers\"");
     if (out->database.kind->galera && strlen(out->group.node) > GALERA_NODE_NAME_MAX)

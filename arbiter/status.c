@@ -45,6 +45,7 @@ static void describe_member(const struct arbiter_cluster *cluster, const struct 
     node->address = (char *)member.address;
     node->self = member.self;
     node->voter = member.voter;
+    node->voteless = member.voteless;
     node->reachable = member.connected;
     node->heard_ms_ago = !member.self && member.heard_us ? (now_us - member.heard_us) / 1000 : 0;
     node->role = member.arbiter ? (char *)"arbiter" : (char *)"unknown";

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/group/votes.h"
 #include "common/status/status.h"
 
 #define PACE_US 1000000u
@@ -120,6 +121,34 @@ unsigned jobs_cluster_founders(const struct jobs_cluster *cluster, const struct 
     return settings->node_count;
 }
 
+/* In the agents' group, as far as this host knows. */
+static bool is_voteless(const struct jobs_cluster *cluster, const char *name)
+{
+    const Mha__StatusReply *status = jobs_cluster_status(cluster);
+    const Mha__NodeStatus *node = status ? status_find_name(status, name) : NULL;
+
+    return node && node->voteless;
+}
+
+static void follow_votes(const struct jobs_cluster *cluster)
+{
+    const Mha__StatusReply *status = jobs_cluster_status(cluster);
+    /* It hands over instead, and needs the others' votes until then. */
+    bool keeps_all = is_voteless(cluster, cluster->settings->group.node);
+    struct group_member member;
+
+    for (unsigned i = 0; i < group_member_count(cluster->group); i++) {
+        enum vote_wish wish = VOTE_USUAL;
+
+        group_member_at(cluster->group, i, &member);
+        if (is_voteless(cluster, member.name))
+            wish = keeps_all ? VOTE_UNCHANGED : VOTE_UNWANTED;
+        else if (status && member.connected)
+            wish = keeps_all ? VOTE_NEEDED : VOTE_WANTED;
+        group_wish_vote(cluster->group, member.name, wish);
+    }
+}
+
 /* The well voter with the longest log; NULL: none. */
 static const struct raft_peer_status *best_successor(const struct jobs_cluster *cluster,
                                                      const struct raft_status *raft, bool must_know_cluster)
@@ -129,7 +158,7 @@ static const struct raft_peer_status *best_successor(const struct jobs_cluster *
 
     for (unsigned i = 0; i < group_member_count(cluster->group); i++) {
         group_member_at(cluster->group, i, &member);
-        if (!member.voter || member.self || member.arbiter ||
+        if (!member.voter || member.self || member.arbiter || is_voteless(cluster, member.name) ||
             health_trouble_of(&cluster->health, &member)[0] ||
             (must_know_cluster && !health_report_of(&cluster->health, &member)->knows_cluster))
             continue;
@@ -182,7 +211,7 @@ static enum error_code tend_leadership(const struct jobs_cluster *cluster, const
 
     if (group_cannot_store(cluster->group)[0])
         jobs_cluster_hand_over(cluster, raft);
-    else if (status)
+    else if (status && !(peer && is_voteless(cluster, cluster->settings->group.node)))
         return change_members(cluster, status, err);
     else if (peer &&
              peer->match_index >= raft->commit_index) /* nothing is committed until it has caught up */
@@ -213,6 +242,7 @@ void jobs_cluster_follow(struct jobs_cluster *cluster, const struct raft_status 
         return;
     cluster->next_us = now_us + PACE_US;
     health_tell(&cluster->health, jobs_cluster_status(cluster) != NULL);
+    follow_votes(cluster);
     failed = follow_keys(cluster, &err) != ERR_OK;
     if (raft->role == RAFT_LEADER && (raft->ready || group_cannot_store(cluster->group)[0]) &&
         tend_leadership(cluster, raft, &err) != ERR_OK)

@@ -177,8 +177,8 @@ static const struct policy_node *choose_first_primary(const struct policy_input 
         const struct policy_node *node = &input->nodes[i];
         if (node->arbiter || node->learner || (open && node != open) || not_contained(input, node, &missing))
             continue;
-        if (!chosen || node->self)
-            chosen = node; /* of several that hold the same, rather this one */
+        if (!chosen || (chosen->distant == node->distant ? node->self : chosen->distant))
+            chosen = node; /* of several that hold the same, rather this one, but not in a distant site */
     }
     if (!chosen)
         explain_divergence(input, output, open);

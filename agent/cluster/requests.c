@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/votes.h"
 
 void policy_end_switchover(const struct policy_input *input, struct policy_output *output,
                            const char *outcome, const char *detail)
@@ -13,13 +14,16 @@ void policy_end_switchover(const struct policy_input *input, struct policy_outpu
              detail[0] ? ": " : "", detail);
 }
 
-/* A replica outside the sync set that could join it at the same k. */
+/* A replica outside the sync set that could join it at the same k. A far one may be the first: none of its site is
+ * a member otherwise. */
 static bool may_join(const struct policy_input *input, const struct policy_node *node)
 {
     const struct sync_set *sync = &input->state->sync;
+    bool is_first = !policy_may_lose(input) && policy_separation(input, node) == SEPARATION_FAR;
 
-    return sync->acks > 0 && sync->count < CLUSTER_SYNC_MAX && !cluster_sync_find(sync, node->id) &&
-           policy_eligible_replica(input, node) && !policy_never_promoted(input, node);
+    return (sync->acks > 0 || is_first) && sync->count < CLUSTER_SYNC_MAX &&
+           !cluster_sync_find(sync, node->id) && policy_eligible_replica(input, node) &&
+           !policy_never_promoted(input, node);
 }
 
 /* As a member, the primary's neighbour could acknowledge commits that no other site has. It does not need to be
@@ -73,7 +77,8 @@ static bool target_is_near(struct policy_tracker *tracker, const struct policy_i
     return tracker->target_is_near;
 }
 
-/* The target stands by outside the sync set (DB_WAITS_ONE): it joins first, at the same k. */
+/* The target stands by outside the sync set (DB_WAITS_ONE): it joins first, at the same k. From k = 0
+ * that is sync_set.c's to do. */
 static void let_target_join(const struct policy_tracker *tracker, const struct policy_input *input,
                             struct policy_output *output, const struct policy_node *target)
 {
@@ -82,7 +87,7 @@ static void let_target_join(const struct policy_tracker *tracker, const struct p
     if (!may_join(input, target)) {
         policy_promotable(input, target, why, sizeof why);
         policy_end_switchover(input, output, target->name, why);
-    } else if (policy_is_near(tracker, input, target)) {
+    } else if (input->state->sync.acks > 0 && policy_is_near(tracker, input, target)) {
         policy_propose_join(input, output, target, ": it is to become the primary");
     } else if (waited_too_long(tracker, input)) {
         policy_end_switchover(input, output, "the target receives too slowly to catch up in time",
@@ -90,6 +95,15 @@ static void let_target_join(const struct policy_tracker *tracker, const struct p
     } else {
         policy_set_reason(output, "switchover: waiting until %s has caught up", target->name);
     }
+}
+
+/* votes.c gives it one. */
+static void await_targets_vote(const struct policy_tracker *tracker, const struct policy_input *input,
+                               struct policy_output *output, const struct policy_node *target)
+{
+    if (waited_too_long(tracker, input))
+        policy_end_switchover(input, output, "the target could not be given a vote in time", target->name);
+    policy_set_reason(output, "switchover: waiting until %s has a vote", target->name);
 }
 
 /* A member that has restarted a moment ago neither votes nor campaigns for one E: with writes stopped,
@@ -159,6 +173,10 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
     output->db_watch = true;
     if (policy_switchover_is_settled(tracker, input, output))
         return true;
+    if (policy_gets_vote_if_chosen(input, target)) {
+        await_targets_vote(tracker, input, output, target);
+        return true;
+    }
     if (!cluster_sync_find(&input->state->sync, target->id) && !policy_may_lose(input) &&
         !stays_outside(input, target)) {
         let_target_join(tracker, input, output, target);
@@ -273,19 +291,36 @@ static bool fail_for_no_successor(const struct policy_input *input, char *error,
                 "priority %s 1); see mhactl status for each node's reason",
                 node->name, node->name);
     }
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (!input->nodes[i].arbiter && policy_separation(input, &input->nodes[i]) == SEPARATION_FAR &&
+            policy_site(input, &input->nodes[i])->name[0])
+            return text_refuse(
+                error, error_size,
+                "no node near %s may be promoted; see mhactl status for each node's reason, or "
+                "leave this site with: mhactl switchover --to-site %s",
+                input->self->name, policy_site(input, &input->nodes[i])->name);
     return text_refuse(error, error_size,
                        "no node may be promoted; see mhactl status for each node's reason");
 }
 
-/* A replica that stands by is chosen only for its rank, as it has to join the sync set first. */
+/* A replica that stands by is chosen only for its rank, as it has to join the sync set first. A far host is still
+ * a member just after a move, and is chosen only by name. */
 static const struct policy_node *best_target(const struct policy_input *input)
 {
     const struct policy_node *best = policy_best_other(input);
+    bool was_far = best && policy_separation(input, best) == SEPARATION_FAR;
+    char why[POLICY_WHY_BYTES];
 
+    if (was_far)
+        best = NULL;
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        const struct policy_node *rival = best ? best : policy_never_promoted_member(input);
-        if (rival && may_join(input, node) && policy_rank(input, node) > policy_rank(input, rival))
+        const struct policy_node *rival = best || was_far ? best : policy_never_promoted_member(input);
+
+        if (node->self || policy_separation(input, node) == SEPARATION_FAR ||
+            !(may_join(input, node) || (was_far && policy_promotable(input, node, why, sizeof why))))
+            continue;
+        if (rival ? policy_rank(input, node) > policy_rank(input, rival) : was_far)
             best = node;
     }
     return best;
@@ -309,6 +344,7 @@ bool policy_request_switchover(const struct policy_input *input, uint64_t to, ui
                                struct cluster_command *command, char *error, size_t error_size)
 {
     const struct policy_node *target;
+    struct policy_node as_chosen;
     char why[POLICY_WHY_BYTES];
 
     if (!policy_may_switch_over(input, error, error_size))
@@ -325,7 +361,9 @@ bool policy_request_switchover(const struct policy_input *input, uint64_t to, ui
         return text_refuse(error, error_size, "%s cannot become the primary: %s", target->name, why);
     if (!policy_node_reachable(input, target))
         return text_refuse(error, error_size, "%s is unreachable; is its agent running?", target->name);
-    if (!policy_promotable(input, target, why, sizeof why) && !may_join(input, target))
+    as_chosen = *target;
+    as_chosen.learner = target->learner && !policy_gets_vote_if_chosen(input, target);
+    if (!policy_promotable(input, &as_chosen, why, sizeof why) && !may_join(input, &as_chosen))
         return text_refuse(error, error_size, "%s cannot become the primary: %s", target->name, why);
     *command = (struct cluster_command){
         .kind = COMMAND_SWITCHOVER, .node = target->id, .epoch = input->raft->term, .timeout_us = timeout_us};
@@ -361,7 +399,7 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
         return text_refuse(error, error_size, "no data node of that name; see mhactl status");
     if (policy_priority_forbids(input, target, why, sizeof why))
         return text_refuse(error, error_size, "%s cannot become the primary: %s", target->name, why);
-    if (target->learner)
+    if (target->learner && !policy_gets_vote_if_chosen(input, target))
         return text_refuse(
             error, error_size,
             "%s has no vote yet, so it cannot lead; wait until mhactl member list shows that it "

@@ -23,7 +23,10 @@ static void show_member(struct table *table, const Mha__NodeStatus *node)
     else
         table_set(table, 1, CTL_PLAIN, "-");
     table_set(table, 2, CTL_PLAIN, "%s", status_kind_name(node->kind));
-    table_set(table, 3, node->voter ? CTL_PLAIN : CTL_YELLOW, "%s", node->voter ? "yes" : "not yet");
+    table_set(table, 3, node->voter || node->voteless ? CTL_PLAIN : CTL_YELLOW, "%s",
+              node->voter      ? "yes"
+              : node->voteless ? "no"
+                               : "not yet");
     table_set(table, 4, CTL_PLAIN, "%s", node->address);
     table_set(table, 5, node->self || node->reachable ? CTL_PLAIN : CTL_RED, "%s",
               node->self        ? "this one"
@@ -98,7 +101,7 @@ static const char *read_members(const Mha__StatusReply *status, struct setup_nod
         nodes[i].arbiter = node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
         snprintf(nodes[i].name, sizeof nodes[i].name, "%s", node->name);
         snprintf(nodes[i].address, sizeof nodes[i].address, "%s", node->address);
-        if (!node->voter)
+        if (!node->voter && !node->voteless)
             return "a member has no vote yet; try again once `mhactl member list` shows that all vote";
         if (strpbrk(node->name, "\"\\\n") || strpbrk(node->address, "\"\\\n"))
             return "a name or address contains a quote, backslash or newline; edit `nodes` by hand";

@@ -57,11 +57,21 @@ static enum join_progress galera_progress(const Mha__StatusReply *status, const 
     return JOIN_GOES_ON;
 }
 
+/* Because of its site, or until there is a third member. */
+static bool stays_without_vote(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    unsigned seats = 0;
+
+    for (size_t i = 0; i < status->n_nodes; i++)
+        seats += !status->nodes[i]->voteless;
+    return node->voteless || (!node->voter && seats == 2);
+}
+
 enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size)
 {
     const Mha__NodeStatus *node = status_find_name(status, status->self);
     const Mha__DbObservation *db = node ? node->database : NULL;
-    bool waits_for_third = node && !node->voter && status->n_nodes == 2;
+    bool gets_no_vote = node && stays_without_vote(status, node);
 
     if (!status->formed || !node || status->removed[0] || !status->leader[0]) {
         snprintf(text, size, "%s is waiting for the members", status->self);
@@ -70,15 +80,15 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
     if (node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER) {
         bool votes = node->voter && !status->changing[0];
         snprintf(text, size, "%s %s", status->self,
-                 votes             ? "votes"
-                 : waits_for_third ? "is a member"
-                                   : "is a member and is catching up");
-        return waits_for_third || votes ? JOIN_DONE : JOIN_GOES_ON;
+                 votes          ? "votes"
+                 : gets_no_vote ? "is a member"
+                                : "is a member and is catching up");
+        return gets_no_vote || votes ? JOIN_DONE : JOIN_GOES_ON;
     }
     if (status->no_database) { /* its queue is switched on only after this */
         snprintf(text, size, "%s %s%s", status->self, node->voter ? "votes" : "is a member",
                  node->in_sync ? ", and has the job queue" : "; `mhactl status` shows when its queue serves");
-        return node->voter || waits_for_third ? JOIN_DONE : JOIN_GOES_ON;
+        return node->voter || gets_no_vote ? JOIN_DONE : JOIN_GOES_ON;
     }
     if (db && db->galera)
         return galera_progress(status, node, text, size);
@@ -99,7 +109,7 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
         return JOIN_DONE;
     }
     /* Not as it did before it came: by its agent's word. */
-    if (waits_for_third && db && db->source_epoch && db->receiving && db->applying) {
+    if (gets_no_vote && db && db->source_epoch && db->receiving && db->applying) {
         snprintf(text, size, "%s is a member, and its server is replicating", status->self);
         return JOIN_DONE;
     }

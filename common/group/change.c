@@ -50,47 +50,119 @@ static enum error_code propose_membership(struct raft_group *group, const struct
 
 /* ---- what the leader does of itself ---- */
 
+/* Those that vote, or are to. */
+static unsigned count_seats(const struct group_membership *now)
+{
+    unsigned seats = 0;
+
+    for (unsigned i = 0; i < now->count; i++)
+        seats += !now->members[i].voteless;
+    return seats;
+}
+
 /* With two voters neither is a majority without the other, which is worse than one. So the second
  * vote comes with the third. */
 static bool waits_for_third(const struct group_membership *now)
 {
-    return now->joining.id == 0 && now->count == 2 && group_membership_voters(now) == 1;
+    return now->joining.id == 0 && count_seats(now) == 2 && group_membership_voters(now) == 1;
+}
+
+void group_wish_vote(struct raft_group *group, const char *name, enum vote_wish wish)
+{
+    struct peer *peer = peers_by_name(group, name);
+
+    if (peer)
+        peer->wish = wish;
+}
+
+static enum vote_wish wish_for(struct raft_group *group, const struct group_membership_member *member)
+{
+    const struct peer *peer = peers_by_id(group, member->id);
+
+    return peer ? peer->wish : VOTE_UNCHANGED;
+}
+
+/* NULL: it has not answered within an election timeout. */
+static const struct raft_peer_status *
+find_heard(const struct raft_group *group, const struct raft_status *status, uint64_t id, uint64_t now_us)
+{
+    for (const struct raft_peer_status *peer = status->peers; peer < status->peers + status->peer_count;
+         peer++)
+        if (peer->id == id && peer->heard_us != 0 && now_us - peer->heard_us <= group->election_us)
+            return peer;
+    return NULL;
+}
+
+static bool can_get_vote(struct raft_group *group, const struct raft_status *status,
+                         const struct group_membership_member *member, uint64_t now_us)
+{
+    const struct raft_peer_status *peer = find_heard(group, status, member->id, now_us);
+    enum vote_wish wish = wish_for(group, member);
+
+    return !member->voter && !member->voteless && wish != VOTE_UNCHANGED && wish != VOTE_UNWANTED && peer &&
+           peer->match_index >= status->commit_index;
 }
 
 /* Both are there, so that one vote follows the other at once. */
-static bool can_all_vote(const struct raft_group *group, const struct raft_status *status, uint64_t now_us)
+static bool can_all_vote(struct raft_group *group, const struct raft_status *status, uint64_t now_us)
 {
     for (unsigned i = 0; i < group->membership.count; i++) {
         const struct group_membership_member *member = &group->membership.members[i];
-        bool ready = member->voter;
-        for (unsigned k = 0; k < status->peer_count && !ready; k++)
-            ready = status->peers[k].id == member->id && status->peers[k].heard_us != 0 &&
-                    now_us - status->peers[k].heard_us <= group->election_us &&
-                    status->peers[k].match_index >= status->commit_index;
-        if (!ready)
+
+        if (!member->voter && !member->voteless && !can_get_vote(group, status, member, now_us))
             return false;
     }
-    return true;
+    return !waits_for_third(&group->membership);
 }
 
-/* false: nothing is left to do. */
-static bool next_step(const struct group_membership *now, struct group_membership *next)
+/* In this order: votes are given before others are taken, and taken first from those that are gone. */
+enum vote_step { STEP_MARK, STEP_GIVE, STEP_TAKE_FROM_SILENT, STEP_TAKE, STEP_NONE };
+
+static enum vote_step vote_step_for(struct raft_group *group, const struct raft_status *status,
+                                    const struct group_membership_member *member, uint64_t now_us)
 {
-    *next = *now;
-    if (now->joining.id != 0) {
-        struct group_membership_member member = now->joining;
+    enum vote_wish wish = wish_for(group, member);
+
+    if (member->voteless)
+        return wish == VOTE_WANTED || wish == VOTE_NEEDED ? STEP_MARK : STEP_NONE;
+    if (wish == VOTE_UNWANTED && member->voter)
+        return find_heard(group, status, member->id, now_us) ? STEP_TAKE : STEP_TAKE_FROM_SILENT;
+    if (wish == VOTE_UNWANTED)
+        return STEP_MARK;
+    return can_get_vote(group, status, member, now_us) &&
+                   (wish == VOTE_NEEDED || group_membership_voters(&group->membership) > 1 ||
+                    can_all_vote(group, status, now_us))
+               ? STEP_GIVE
+               : STEP_NONE;
+}
+
+/* false: nothing can be done now. */
+static bool next_step(struct raft_group *group, const struct raft_status *status, uint64_t now_us,
+                      struct group_membership *next)
+{
+    struct group_membership_member *chosen = NULL;
+    enum vote_step first = STEP_NONE;
+
+    *next = group->membership;
+    if (next->joining.id != 0) {
+        struct group_membership_member member = next->joining;
         memset(&next->joining, 0, sizeof next->joining);
         member.voter = false;
         return group_membership_add(next, &member, NULL) == ERR_OK;
     }
-    if (waits_for_third(now))
-        return false;
-    for (unsigned i = 0; i < next->count; i++)
-        if (!next->members[i].voter) {
-            next->members[i].voter = true;
-            return true;
+    for (unsigned i = 0; i < next->count; i++) {
+        enum vote_step step = vote_step_for(group, status, &next->members[i], now_us);
+
+        if (step < first) {
+            first = step;
+            chosen = &next->members[i];
         }
-    return false;
+    }
+    if (!chosen)
+        return false;
+    chosen->voter = first == STEP_GIVE;
+    chosen->voteless = !chosen->voter && !chosen->voteless;
+    return true;
 }
 
 /* A data member with an arbiter's key could lead, but nobody would take its entries or its snapshots. */
@@ -109,6 +181,17 @@ static bool find_new_arbiter(struct raft_group *group, struct group_membership *
     return false;
 }
 
+static bool has_step_left(struct raft_group *group)
+{
+    for (unsigned i = 0; i < group->membership.count; i++) {
+        const struct group_membership_member *member = &group->membership.members[i];
+
+        if (!member->voter || wish_for(group, member) == VOTE_UNWANTED)
+            return true;
+    }
+    return group->membership.joining.id != 0;
+}
+
 void change_step(struct raft_group *group, uint64_t now_us)
 {
     struct group_membership next;
@@ -117,19 +200,18 @@ void change_step(struct raft_group *group, uint64_t now_us)
     uint64_t index;
     enum error_code code;
 
-    if (now_us < group->change_again_us ||
-        !(find_new_arbiter(group, &next) || next_step(&group->membership, &next)) || group_only_votes(group))
+    if (now_us < group->change_again_us || !(find_new_arbiter(group, &next) || has_step_left(group)) ||
+        group_only_votes(group))
         return;
     group->change_again_us = now_us + group->heartbeat_us;
     raft_trace_status(&group->tracer, group->raft, now_us, &status);
     if (!status.ready || status.membership_index > status.commit_index)
         return;
-    if (group_membership_voters(&group->membership) == 1 && group_membership_voters(&next) == 2 &&
-        !can_all_vote(group, &status, now_us))
+    if (!find_new_arbiter(group, &next) && !next_step(group, &status, now_us, &next))
         return;
     code = propose_membership(group, &next, &index, &err);
     if (code != ERR_OK && code != ERR_BUSY && code != ERR_NOT_LEADER)
-        log_warning("cluster \"%s\": a member cannot be added: %s", group->cluster, err.text);
+        log_warning("cluster \"%s\": the members cannot be changed: %s", group->cluster, err.text);
 }
 
 /* ---- what an operator asks for ---- */
@@ -143,11 +225,7 @@ static enum error_code check_quorum(const struct raft_group *group, const struct
 
     for (unsigned i = 0; i < next->count; i++) {
         const struct group_membership_member *member = &next->members[i];
-        bool alive = member->id == group->id;
-        for (unsigned k = 0; k < status->peer_count; k++)
-            alive = alive || (status->peers[k].id == member->id && status->peers[k].heard_us != 0 &&
-                              now_us - status->peers[k].heard_us <= group->election_us);
-        heard += alive && member->voter;
+        heard += member->voter && (member->id == group->id || find_heard(group, status, member->id, now_us));
     }
     if (heard >= needed)
         return ERR_OK;
@@ -183,7 +261,7 @@ static enum error_code check_idle(const struct raft_group *group, const struct r
     if (now->joining.id != 0)
         return error_set(err, ERR_BUSY, "%s is being added; try again in a moment", now->joining.name);
     for (unsigned i = 0; i < now->count && !waits_for_third(now); i++)
-        if (!now->members[i].voter && strcmp(now->members[i].name, name) != 0)
+        if (!now->members[i].voter && !now->members[i].voteless && strcmp(now->members[i].name, name) != 0)
             return error_set(err, ERR_BUSY,
                              "%s has been added and has not caught up yet; wait until it votes, or remove it",
                              now->members[i].name);
@@ -300,6 +378,8 @@ const char *group_changing(const struct raft_group *group, char *text, size_t si
         snprintf(text, size, "%s is being replaced", now->joining.name);
     for (unsigned i = 0; i < now->count; i++) {
         const struct group_membership_member *member = &now->members[i];
+        if (member->voteless)
+            continue;
         if (!member->voter && waits_for_third(now))
             snprintf(text, size,
                      "%s votes once there is a third member, as two voters are less available than one; "
@@ -316,7 +396,7 @@ bool group_settled(const struct raft_group *group)
     const struct group_membership *now = &group->membership;
 
     return group->formed && now->joining.id == 0 && group->membership_index <= group->applied_index &&
-           (group_membership_voters(now) == now->count || waits_for_third(now));
+           (group_membership_voters(now) == count_seats(now) || waits_for_third(now));
 }
 
 unsigned group_non_members(const struct raft_group *group, struct group_non_member *out, unsigned most)

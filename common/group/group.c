@@ -224,6 +224,7 @@ void group_member_at(const struct raft_group *group, unsigned i, struct group_me
         out->address = member->address;
         out->arbiter = member->arbiter;
         out->voter = member->voter;
+        out->voteless = member->voteless;
     } else {
         out->name = node->name;
         out->address = node->address;

@@ -110,7 +110,8 @@ struct group_member {
     const char *name;
     const char *address;
     bool arbiter;
-    bool voter; /* false: let in, and catching up, or the second one, which waits for a third */
+    bool voter;    /* false: let in, and catching up, or the second one, which waits for a third */
+    bool voteless; /* ... or it is not to get a vote (votes.h) */
     bool self;
     bool outside;              /* this node, which the group has not let in, or has removed */
     bool connected;            /* our connection to it is up */

@@ -25,6 +25,7 @@
 #include "common/group/group.h"
 #include "common/group/membership.h"
 #include "common/group/settings.h"
+#include "common/group/votes.h"
 #include "common/group/wire.h"
 #include "common/net/net.h"
 #include "common/net/refusals.h"
@@ -56,6 +57,7 @@ struct peer { /* a slot; its name is "" while it is free */
     bool has_arbiter_key;     /* as it last said or proved: what it stores must be sealed */
     bool takes_no_arbiter_key;
     bool has_greeted;
+    enum vote_wish wish;
     struct site site;               /* by its last greeting */
     struct wire_rotation *rotation; /* its last report on `conn`, from malloc; NULL: none */
     uint64_t heard_us;

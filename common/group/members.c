@@ -99,6 +99,11 @@ static void log_membership_change(const struct raft_group *group, const struct g
         if (was && !was->arbiter && now->members[i].arbiter)
             log_notice("cluster \"%s\": entry %" PRIu64 " makes %s an arbiter", group->cluster,
                        group->membership_index, was->name);
+        if (was && !was->voteless && now->members[i].voteless) {
+            log_notice("cluster \"%s\": entry %" PRIu64 " leaves %s without a vote", group->cluster,
+                       group->membership_index, was->name);
+            continue;
+        }
         if (was && was->voter == now->members[i].voter)
             continue;
         log_notice("cluster \"%s\": entry %" PRIu64 " %s %s (%016" PRIx64 ")", group->cluster,

@@ -99,7 +99,7 @@ const struct group_membership_member *group_membership_by_name(const struct grou
 
 static bool same_member(const struct group_membership_member *a, const struct group_membership_member *b)
 {
-    return a->id == b->id && a->arbiter == b->arbiter && a->voter == b->voter &&
+    return a->id == b->id && a->arbiter == b->arbiter && a->voter == b->voter && a->voteless == b->voteless &&
            strcmp(a->name, b->name) == 0 && strcmp(a->address, b->address) == 0;
 }
 

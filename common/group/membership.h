@@ -16,6 +16,7 @@ struct group_membership_member {
     char address[GROUP_ADDRESS_BYTES]; /* host:port, [v6]:port */
     bool arbiter;
     bool voter;
+    bool voteless; /* votes.h */
 };
 
 struct group_membership {

@@ -152,6 +152,10 @@ static void check_nodes(const struct setting_reading *at)
         setting_fail_at(at, "node",
                         "\"node\" is \"%s\", which is not in \"nodes\"; give this host's name there",
                         out->node);
+    else if (out->site.distant && group_settings_self(out)->arbiter)
+        setting_fail_at(at, "distant",
+                        "an arbiter cannot be distant: it votes for whichever site has the primary; remove "
+                        "\"distant\"");
 }
 
 const struct group_node *group_settings_self(const struct group_settings *settings)

@@ -106,7 +106,9 @@ static void print_membership(const struct contents *contents, const struct found
         const struct group_membership_member *member = &found->membership.members[i];
         fprintf(out, "            %s %016" PRIx64 " at %s, %s%s%s\n", member->name, member->id,
                 member->address, member->arbiter ? "arbiter" : "data node",
-                member->voter ? "" : ", does not vote yet",
+                member->voter      ? ""
+                : member->voteless ? ", does not vote"
+                                   : ", does not vote yet",
                 member->id == contents->identity.id ? ", this one" : "");
     }
 }

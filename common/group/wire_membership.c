@@ -35,6 +35,7 @@ static void member_to_proto(const struct group_membership_member *member, Mha__M
     to->address = (char *)member->address;
     to->kind = member->arbiter ? MHA__MEMBER_KIND__MEMBER_ARBITER : MHA__MEMBER_KIND__MEMBER_DATA;
     to->voter = member->voter;
+    to->voteless = member->voteless;
 }
 
 void wire_membership_to_proto(const struct group_membership *membership, struct wire_membership_proto *out)
@@ -61,6 +62,7 @@ static enum error_code member_from_proto(const Mha__Member *from, struct group_m
     member->id = from->id;
     member->arbiter = from->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
     member->voter = from->voter;
+    member->voteless = from->voteless && !from->voter;
     TRY(wire_copy_text(from->name, member->name, sizeof member->name, "a member's name", err));
     return wire_copy_text(from->address, member->address, sizeof member->address, "a member's address", err);
 }

@@ -1,5 +1,6 @@
 /* Requests that name a site, and the votes of distant hosts. */
 #include "agent/cluster/site_requests.h"
+#include "agent/cluster/votes.h"
 #include "tests/unit/policy_fixture.h"
 
 static char error[1024];
@@ -51,10 +52,169 @@ static void test_switchover_to_a_site(void)
     CU_ASSERT_EQUAL(chosen_in(""), 0); /* hosts without a site are in none */
 }
 
+/* A letter for each node but the leader: + wanted, ! needed, - unwanted, = unchanged, . as usual. */
+static const char *wishes(void)
+{
+    static const char letters[] = {[VOTE_USUAL] = '.',
+                                   [VOTE_UNCHANGED] = '=',
+                                   [VOTE_WANTED] = '+',
+                                   [VOTE_NEEDED] = '!',
+                                   [VOTE_UNWANTED] = '-'};
+    static char text[NODES];
+    unsigned used = 0;
+
+    for (unsigned i = 0; i < w.input.node_count; i++)
+        if (!w.nodes[i].self)
+            text[used++] = letters[policy_wish_vote(&w.input, &w.out, &w.nodes[i])];
+    text[used] = '\0';
+    return text;
+}
+
+/* A is the primary, and the last node is the arbiter. */
+static void layout_is(const char *letters)
+{
+    unsigned count = (unsigned)strlen(letters);
+
+    group_is_well(count, DB_WAITS_ONE);
+    sites_are(letters);
+    sync_is(letters[0] == letters[1] ? 2 : 1, letters[0] == letters[1]);
+    w.db[A].acks = w.state.sync.acks;
+    acknowledgers_at_a(w.state.sync.acks ? "b" : "");
+    for (unsigned i = 0; i < count; i++)
+        w.nodes[i].learner = letters[i] != letters[0];
+    w.nodes[count] = (struct policy_node){
+        .id = count + 1, .name = "arb", .arbiter = true, .heard_us = NOW_US, .tells_site = true, .site = ""};
+    w.input.node_count++;
+}
+
+static void test_who_votes(void)
+{
+    layout_is("eeff");
+    CU_ASSERT_STRING_EQUAL(wishes(), "+--+");
+    layout_is("ffee");
+    CU_ASSERT_STRING_EQUAL(wishes(), "+--+");
+    layout_is("fee");
+    CU_ASSERT_STRING_EQUAL(wishes(), "---");
+    layout_is("eeef");
+    CU_ASSERT_STRING_EQUAL(wishes(), "++--");
+    w.nodes[C - 1].learner = true; /* the arbiter is needed until it has caught up */
+    CU_ASSERT_STRING_EQUAL(wishes(), "++-=");
+    layout_is("eee");
+    CU_ASSERT_STRING_EQUAL(wishes(), "+++");
+    w.raft.ready = false;
+    CU_ASSERT_STRING_EQUAL(wishes(), "===");
+}
+
+static void test_a_newcomer_waits_for_its_site(void)
+{
+    layout_is("eef");
+    w.state.level = LEVEL_FIRST;
+    w.state.placements.count = 0;
+    CU_ASSERT_STRING_EQUAL(wishes(), "+-+");
+    w.nodes[C - 1].tells_site = false;
+    CU_ASSERT_STRING_EQUAL(wishes(), "+=+");
+}
+
+static void test_when_a_vote_is_taken(void)
+{
+    layout_is("eeff");
+    w.nodes[C - 1].learner = w.nodes[D - 1].learner = false;
+    CU_ASSERT_STRING_EQUAL(wishes(), "+--+");
+    w.nodes[D - 1].tells_site = false; /* it is gone, and its committed site counts */
+    CU_ASSERT_STRING_EQUAL(wishes(), "+--+");
+    w.out.propose = true;
+    CU_ASSERT_STRING_EQUAL(wishes(), "+==+");
+    w.out.propose = false;
+    sync_is(3, 1);
+    CU_ASSERT_STRING_EQUAL(wishes(), "+==+");
+    sync_is(2, 1);
+    w.state.primary.epoch--;
+    CU_ASSERT_STRING_EQUAL(wishes(), "+==+");
+}
+
+static void ask_for_switchover(uint64_t to)
+{
+    struct cluster_command command;
+
+    CU_ASSERT_FATAL(policy_request_switchover(&w.input, to, 10 * E_US, &command, error, sizeof error));
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
+}
+
+/* Until it proposes something, with a server that does as it is told. */
+static void decide_until_proposal(void)
+{
+    for (unsigned i = 0; i < 20 && (i == 0 || !w.out.propose); i++) {
+        later(10000);
+        decide();
+        CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_CLOSE);
+        if (w.out.order.op == DB_OP_SET_ACKNOWLEDGING)
+            acknowledgers_at_a(w.out.order.node);
+        if (w.out.order.op == DB_OP_SET_COMMIT_RULE)
+            w.db[A].acks = w.out.order.acks;
+        w.db[A].acknowledging_clients = (unsigned)w.db[A].n_acknowledgers;
+    }
+}
+
+static void test_the_target_votes_and_then_joins(void)
+{
+    static const char *const layouts[] = {"eef", "fee"}; /* k is 1, and 0 */
+
+    for (unsigned i = 0; i < 2; i++) {
+        layout_is(layouts[i]);
+        decide_until_proposal();
+        CU_ASSERT_FALSE(w.out.propose && w.out.command.kind == COMMAND_SYNC);
+        CU_ASSERT_NOT_EQUAL(chosen_in(i ? "east" : "far"), 0);
+        ask_for_switchover(C);
+        decide_until_proposal();
+        CU_ASSERT_STRING_EQUAL(w.out.waiting_for, "switchover: waiting until c has a vote");
+        CU_ASSERT_EQUAL(wishes()[1], '!');
+        w.nodes[C - 1].learner = false;
+        decide_until_proposal();
+        applied();
+        CU_ASSERT_PTR_NOT_NULL(cluster_sync_find(&w.state.sync, C));
+        CU_ASSERT_EQUAL(w.state.sync.acks, 1);
+    }
+}
+
+static void test_a_target_that_gets_no_vote(void)
+{
+    layout_is("eef");
+    ask_for_switchover(C);
+    decide();
+    later(8 * E_US);
+    decide();
+    applied();
+    CU_ASSERT_STRING_EQUAL(w.state.last_request_outcome,
+                           "failed: the target could not be given a vote in time: c");
+    w.out.propose = false;
+    CU_ASSERT_STRING_EQUAL(wishes(), "+-+");
+}
+
+static void test_a_plain_switchover_stays_near(void)
+{
+    struct cluster_command command;
+
+    layout_is("eef");
+    w.state.priorities[w.state.priority_count++] = (struct cluster_priority){"c", 5};
+    w.nodes[C - 1].learner = false;
+    sync_is(3, 1);
+    CU_ASSERT(policy_request_switchover(&w.input, 0, E_US, &command, error, sizeof error));
+    CU_ASSERT_EQUAL(command.node, B);
+    w.db[B].state = MHA__DB_STATE__DB_DOWN;
+    CU_ASSERT_FALSE(policy_request_switchover(&w.input, 0, E_US, &command, error, sizeof error));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "mhactl switchover --to-site far"));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
         {"a switchover to a site", test_switchover_to_a_site},
+        {"who votes", test_who_votes},
+        {"a newcomer waits for its site", test_a_newcomer_waits_for_its_site},
+        {"when a vote is taken", test_when_a_vote_is_taken},
+        {"the target votes and then joins", test_the_target_votes_and_then_joins},
+        {"a target that gets no vote", test_a_target_that_gets_no_vote},
+        {"a plain switchover stays near", test_a_plain_switchover_stays_near},
     };
 
     return run_policy_tests("policy: requests for sites", tests, sizeof tests / sizeof tests[0]);

@@ -157,6 +157,8 @@ static bool member_seen(const struct agent *agent, struct outcome *outcome)
                outcome_done(outcome,
                             "%s is no longer a member; if its host still exists, run `mhactl leave` there",
                             name);
+    if (there && member.id != outcome->id && member.voteless)
+        return outcome_done(outcome, "%s is a member, without a vote", name);
     return there && member.id != outcome->id &&
            outcome_done(
                outcome, "%s is a member, and votes%s", name,

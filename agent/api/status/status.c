@@ -219,6 +219,7 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
         group_member_at(agent->group, i, &member);
         storage->nodes[i].address = (char *)member.address;
         storage->nodes[i].voter = member.voter;
+        storage->nodes[i].voteless = member.voteless;
         voters += member.voter;
         reachable += member.voter && storage->nodes[i].reachable;
         if (storage->nodes[i].leader)
