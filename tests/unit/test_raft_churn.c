@@ -89,8 +89,8 @@ static void change(uint64_t id)
         to.members[at] =
             (struct raft_member){.id = which, .kind = which == X ? RAFT_ARBITER : RAFT_DATA, .voter = false};
         to.count++;
-    } else if (!to.members[at].voter) {
-        to.members[at].voter = true;
+    } else if (!to.members[at].voter || random_below(2)) {
+        to.members[at].voter = !to.members[at].voter;
     } else {
         to.count--;
         memmove(&to.members[at], &to.members[at + 1], (to.count - at) * sizeof to.members[0]);
