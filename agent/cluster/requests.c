@@ -84,7 +84,8 @@ static void let_target_join(const struct policy_tracker *tracker, const struct p
 {
     char why[POLICY_WHY_BYTES];
 
-    if (!may_join(input, target)) {
+    /* The first to join stops receiving for a moment, while it changes over. */
+    if (!may_join(input, target) && tracker->change != RULE_CHANGE_FIRST) {
         policy_promotable(input, target, why, sizeof why);
         policy_end_switchover(input, output, target->name, why);
     } else if (input->state->sync.acks > 0 && policy_is_near(tracker, input, target)) {
