@@ -2,10 +2,10 @@
 
 .PHONY: chaos chaos-check
 
-chaos: test-deps servers ## random faults on a real cluster (SECONDS= SEED= SERVER=mariadb|mysql|postgresql|galera NODES=2|3|5 PROFILE=lan|fast)
+chaos: test-deps servers ## random faults on a real cluster (SECONDS= SEED= SERVER=mariadb|mysql|postgresql|galera NODES=2|3|5 SITES=2+2|1+1+1 PROFILE=lan|fast)
 	@$(MAKE) --no-print-directory VARIANT=release programs bed
 	@exec $(AS_ROOT) $(PYTHON) tests/chaos/chaos.py --seconds $(or $(SECONDS),90) --seed $(or $(SEED),0) \
-		--server $(or $(SERVER),mariadb) --nodes $(or $(NODES),2) --profile $(or $(PROFILE),lan) $(CHAOS_OPTIONS)
+		--server $(or $(SERVER),mariadb) --nodes $(or $(NODES),2) --profile $(or $(PROFILE),lan) $(if $(SITES),--sites $(SITES)) $(CHAOS_OPTIONS)
 
 # A short one on each kind of server, without what takes a minute to end (a MariaDB that met a full disk looks again after 60 s).
 CHAOS_SERVERS ?= mariadb mysql postgresql galera

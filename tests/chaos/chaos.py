@@ -25,6 +25,7 @@ from bed.backup import SERVICE as BACKUP, Backups  # noqa: E402
 from bed.cluster import EVERY_KIND, ONE_DISK, VIP, Cluster  # noqa: E402
 from bed.host import BedError, wait_for  # noqa: E402
 from bed.server import APP_USER, ERRORS  # noqa: E402
+from bed.sites import LAYOUTS  # noqa: E402
 from load import REGISTERS  # noqa: E402
 
 MS = 1_000_000
@@ -98,7 +99,7 @@ class Chaos:
         self.options, self.run = options, run
         self.election_ms = ELECTION_MS[options.profile]
         galera = options.server == "galera"
-        self.table = plan.GALERA_KINDS if galera else plan.KINDS
+        self.table = plan.GALERA_KINDS if galera else plan.SITE_KINDS if options.sites else plan.KINDS
         self.fault_ms = GALERA_FAULT_MS if galera else self.election_ms
         self.slow_s = GALERA_SLOW_S if galera else SLOW_S
         self.begun = time.monotonic()
@@ -107,6 +108,7 @@ class Chaos:
         self.made, self.seen = collections.Counter(), collections.Counter()
         self.done = []        # (step, [fault, ...])
         self.powering = self.stopping_all = False
+        self.undisturbed = True  # this step has one fault, and began with everybody in sync
         self.slow = 0
         self.cluster = None
 
@@ -125,8 +127,8 @@ class Chaos:
     def set_up(self):
         options = self.options
         data = tuple("db%d" % (i + 1) for i in range(options.nodes))
-        self.cluster = Cluster(self.run, kind=options.server, profile=options.profile, data=data,
-                               arbiter="arb" if options.nodes == 2 else None, log_level=options.log_level,
+        form = LAYOUTS[options.sites] if options.sites else {"data": data, "arbiter": "arb" if options.nodes == 2 else None}
+        self.cluster = Cluster(self.run, kind=options.server, profile=options.profile, **form, log_level=options.log_level,
                                rejoin="auto", clocks=True, disk_folders=ONE_DISK,
                                disk_mb=0 if hosts.single_user() else 1500 + 2 * options.seconds)
         for node in self.cluster.data:
@@ -290,9 +292,11 @@ class Chaos:
         while time.monotonic() < end and (not options.steps or number < options.first - 1 + options.steps):
             number += 1
             step = plan.step(options.seed, number, self.fault_ms, self.kinds, self.table)
+            self.undisturbed = self.undisturbed and len(step.faults) == 1
             self.run_step(step)
             serves_ms = self.wait_serves()
             waited = self.wait_in_sync() if step.wait_sync else None
+            self.undisturbed = step.wait_sync
             self.log("   serves again after %.0f ms%s" % (serves_ms, "" if waited is None else ", in sync after %.1f s" % waited))
             time.sleep(step.calm_ms / 1000)
         self.wait_serves()
@@ -442,8 +446,9 @@ def run_chaos(options, run):
     judged = False
     bed.acknowledged = bed.timeouts = 0
     try:
-        print("chaos: the seed is %d (again: make chaos SEED=%d SERVER=%s NODES=%d PROFILE=%s); logs are in %s"
-              % (options.seed, options.seed, options.server, options.nodes, options.profile, run.dir), flush=True)
+        form = "SITES=" + options.sites if options.sites else "NODES=%d" % options.nodes
+        print("chaos: the seed is %d (again: make chaos SEED=%d SERVER=%s %s PROFILE=%s); logs are in %s"
+              % (options.seed, options.seed, options.server, form, options.profile, run.dir), flush=True)
         bed.set_up()
         try:
             bed.go()
@@ -485,6 +490,7 @@ def main():
     arguments.add_argument("--seed", type=int, default=0, help="0: one is drawn and told")
     arguments.add_argument("--server", choices=tuple(EVERY_KIND), default="mariadb")
     arguments.add_argument("--nodes", type=int, choices=(2, 3, 5), default=2)
+    arguments.add_argument("--sites", choices=("2+2", "1+1+1"), help="in place of --nodes: hosts in sites, which fail too")
     arguments.add_argument("--profile", choices=tuple(ELECTION_MS), default="lan")
     arguments.add_argument("--first", type=int, default=1, help="begin with this step of the seed")
     arguments.add_argument("--steps", type=int, default=0, help="at most so many steps")
@@ -497,6 +503,8 @@ def main():
     arguments.add_argument("--keep-logs", action="store_true", help="keep the logs of a run without a finding, too")
     arguments.add_argument("--keep", action="store_true", help="leave a cluster that failed up")
     options = arguments.parse_args()
+    if options.sites and options.server == "galera":
+        arguments.error("there is no chaos with sites for Galera")
     # A MySQL replica that acknowledges syncs its relay log after every event, every Galera node syncs each commit, and all hosts share one disk.
     options.pace_ms = options.pace_ms or (100 if options.server in ("mysql", "galera") else 25)
     os.environ.setdefault("BED_TRY_EVERY_MS", "40" if options.server in ("mysql", "galera") else "10")

@@ -207,6 +207,9 @@ class Filtered(Fault):
     def other_data(self):
         return [n for n in self.bed.cluster.data if n is not self.node]
 
+    def way(self, source, target):
+        return self.bed.cluster.switch.way(source.host, target.host)
+
     def choose(self, things):
         return things[int(self.plan.draw * len(things))]
 
@@ -218,7 +221,7 @@ class OneWayCut(Filtered):
         name = self.node.name
         choices = ['iifname "%s"' % name, 'oifname "%s"' % name]
         for other in self.other_members():
-            choices += ['iifname "%s" oifname "%s"' % (name, other.name), 'iifname "%s" oifname "%s"' % (other.name, name)]
+            choices += [self.way(self.node, other), self.way(other, self.node)]
         return [self.choose(choices)]
 
 
@@ -226,10 +229,8 @@ class PartialCut(Filtered):
     """Two members do not hear each other, both hear the rest. Or: the members do not hear one of them, the clients do."""
 
     def rules(self):
-        name = self.node.name
         choices = [[other] for other in self.other_members()] + [self.other_members()]
-        return ['iifname "%s" oifname "%s"' % pair for other in self.choose(choices)
-                for pair in ((name, other.name), (other.name, name))]
+        return [self.way(*pair) for other in self.choose(choices) for pair in ((self.node, other), (other, self.node))]
 
 
 class ReplicationCut(Filtered):
@@ -240,9 +241,8 @@ class ReplicationCut(Filtered):
         return GROUP_PORT if self.bed.cluster.kind == "galera" else self.bed.cluster.port
 
     def rules(self):
-        name = self.node.name
-        return ['iifname "%s" oifname "%s" tcp %s %d' % (*pair, way, self.port) for other in self.others()
-                for pair in ((name, other.name), (other.name, name)) for way in ("sport", "dport")]
+        return ["%s tcp %s %d" % (self.way(*pair), end, self.port) for other in self.others()
+                for pair in ((self.node, other), (other, self.node)) for end in ("sport", "dport")]
 
     def others(self):
         return self.other_data()
@@ -510,6 +510,54 @@ class Switchover(Fault):
         self.bed.log("   switchover to %s: exit status %d: %s" % (self.node.name, self.process.returncode, " ".join(text.split())[:300]))
 
 
+class SiteOff(PowerOff):
+    def targets(self):
+        return self.node.site.nodes
+
+
+class SitePowerCut(PowerCut):
+    def targets(self):
+        return self.node.site.data
+
+
+class SiteLost(SiteOff):
+    """Of a cluster that is well. It comes back only once the others serve, so they must have every acknowledged row."""
+
+    def begin(self):
+        if not self.bed.undisturbed:
+            raise NotHere("the cluster has other trouble")
+        self.node.site.cut_off()  # no host outlives another for long enough to tell anybody
+        super().begin()
+        self.node.site.heal()
+
+    def end(self):
+        try:
+            self.bed.wait_serves()
+        finally:
+            super().end()
+
+
+class SiteCut(Filtered):
+    """Its hosts hear only each other, and every other time the clients."""
+
+    def rules(self):
+        cluster = self.bed.cluster
+        return [cluster.switch.way(*way) for way in self.node.site.ways_out(*self.choose([(), (cluster.client,)]))]
+
+
+class SiteLineCut(Filtered):
+    """Two sites do not hear each other; both hear the third."""
+
+    def rules(self):
+        other = self.choose([site for site in self.bed.cluster.sites.values() if site is not self.node.site])
+        return [self.way(*pair) for here in self.node.site.nodes for there in other.nodes for pair in ((here, there), (there, here))]
+
+
+class SiteLossy(SiteCut):
+    def rules(self):
+        return ["%s numgen random mod 100 < %d" % (rule, 3 + int(self.plan.draw * 997) % 30) for rule in super().rules()]
+
+
 KINDS = {
     "database_killed": DatabaseKilled,
     "agent_killed": killed("agent"),
@@ -546,7 +594,13 @@ KINDS = {
     "all_off_in_turn": AllOffInTurn,
     "launcher_killed": killed("galera"),
     "arbiter_garbd_killed": GarbdKilled,
+    "site_lost": SiteLost,
+    "site_off": SiteOff,
+    "site_power_cut": SitePowerCut,
+    "site_cut": SiteCut,
+    "site_line_cut": SiteLineCut,
+    "site_lossy": SiteLossy,
 }
-NEED_DISKS = {"power_cut", "power_cut_all", "disk_full", "disk_frozen", "disk_read_only"}
+NEED_DISKS = {"power_cut", "power_cut_all", "site_power_cut", "disk_full", "disk_frozen", "disk_read_only"}
 
 __all__ = ["KINDS", "NEED_DISKS", "NotHere"]

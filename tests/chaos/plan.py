@@ -60,6 +60,16 @@ GALERA_KINDS = {
     "arbiter_garbd_killed": Kind(3, ("arbiter",), "short"),
 }
 
+SITE_KINDS = {
+    **KINDS,
+    "site_lost": Kind(14, DATA, "outage"),
+    "site_off": Kind(5, ANY, "outage"),
+    "site_power_cut": Kind(5, DATA, "outage"),
+    "site_cut": Kind(10, ANY, "both"),
+    "site_line_cut": Kind(8, DATA, "both"),
+    "site_lossy": Kind(4, DATA, "outage"),
+}
+
 # Only where they are asked for by name. A MariaDB whose file system is made read-only rolls a transaction back whose event stays in its binary
 # log ("Error writing file 'binlog' (errno: 5)"; tried on 10.11): from then on its rows and its log differ, and nobody can see it.
 # Such a disk ends with a rebuild, not with a reboot.
