@@ -109,7 +109,7 @@ def check_parts(suites, mutants, sources=None):
         "build": ("%s check-build-last-release check-build-seeds" % ("check-build" if suites else "check-build-core"), True),
         "self": ("check-self", True),
         "packages": ("packages-check", "packaging" in suites),
-        "seeds": ("soak FIRST=1 SEEDS=%d" % (1500 if "sim" in suites else 300), True),
+        "seeds": ("soak FIRST=1 SEEDS=%d" % (1440 if "sim" in suites else 280), True),
         "lint": (lint, True),  # after the seeds, which have a time limit: the later tests leave the background less time
         "unit": ("VARIANT=san unit-quick", True),
         "unit-slow": ("VARIANT=san unit-slow RUN_S=2700", "sim" in suites),

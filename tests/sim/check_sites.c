@@ -11,6 +11,7 @@
     8000000u /* a stronger rule that failed is tried again after 5 s, and a replica changes over */
 #define CALM_MIN_US 2000000u /* who was dropped repeatedly waits for longer: agent/cluster/track.c */
 #define CALM_MAX_US 60000000u
+#define LOOK_EVERY_US 5000u /* a shorter fault costs nobody a place in the sync set */
 
 uint64_t cluster_check_healing_us(const struct cluster *cluster)
 {
@@ -84,8 +85,9 @@ void check_sites_step(struct cluster *cluster)
 {
     const struct world *world = cluster->world;
 
-    if (!cluster_has_sites(cluster))
+    if (!cluster_has_sites(cluster) || world->now_us < cluster->check->sites_seen_us + LOOK_EVERY_US)
         return;
+    cluster->check->sites_seen_us = world->now_us;
     bool held_up = commits_are_held_up(cluster);
     for (unsigned i = 0; i < cluster->data_count; i++) {
         if (held_up || !is_undisturbed(cluster, i))

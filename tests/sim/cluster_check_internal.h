@@ -50,6 +50,7 @@ struct cluster_check {
     uint64_t gap_us, gap_since_us; /* since the mark */
     unsigned changes;
     bool two_sites_demanded;
+    uint64_t sites_seen_us;
     struct cluster_totals totals;
 };
 

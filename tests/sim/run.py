@@ -28,11 +28,12 @@ import time
 PROGRAMS = {"raft": ("tests/sim/test_raft_random", 50, 1), "cluster": ("tests/sim/test_policy_random", 10, 1),
             "galera": ("tests/sim/test_galera_random", 10, 10),
             "cluster+vips": ("tests/sim/test_policy_random", 10, 10), "galera+vips": ("tests/sim/test_galera_random", 10, 100),
-            "cluster+nosync": ("tests/sim/test_policy_random", 10, 20), "cluster+sites": ("tests/sim/test_policy_random", 5, 20)}
+            "cluster+nosync": ("tests/sim/test_policy_random", 10, 20), "cluster+sites": ("tests/sim/test_policy_random", 5, 40)}
 FIRST_SEEDS = {"": 0, "vips": 1000000, "nosync": 7000000, "sites": 8000000}  # as in cluster_chaos.h
 PLAIN_SEEDS = FIRST_SEEDS["vips"]  # a range that ends below this gives each program its own kind of cluster
 USUAL_SEEDS = 20000  # those below have been run often
 ENOUGH_SEEDS = 1000  # with fewer a kind may be missing by chance
+ENOUGH_SITE_SEEDS = 200  # only one run in twenty gets to each trial
 HANG_S = 600
 SHOWN_MAX = 20
 
@@ -140,7 +141,8 @@ def print_table(totals):
 
 def missing_kinds(totals):
     return [f"{program}: '{name}' never took effect" for program, counts in totals.counts.items()
-            for name, number in counts.items() if number == 0 and name != "violations"]
+            for name, number in counts.items() if number == 0 and name != "violations"
+            and (program != "cluster+sites" or counts["seeds"] >= ENOUGH_SITE_SEEDS)]
 
 
 def hours(totals):

@@ -91,5 +91,5 @@ cluster A B C D X east=AB west=CD north=X rejoin-auto write=50ms
         | 19.11 C opens
         | 19.12 C has the address
         | 19.12 - C serves
-        expect sync A C
         expect serves C for 2s
+        expect sync A C
