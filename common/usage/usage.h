@@ -11,7 +11,7 @@
 
 #define USAGE_COLUMNS 100 /* no line of help is longer */
 #define USAGE_WORDS_MAX 4
-#define USAGE_OPTIONS_MAX 24
+#define USAGE_OPTIONS_MAX 32
 #define USAGE_EXAMPLES_MAX 3
 
 /* What a shell offers for a value, beside its `choices`. */

@@ -120,7 +120,8 @@ def test_a_client_that_knows_both_addresses_writes_on(make_cluster, kind, driver
     cluster.vips["west"] = new
     wait_addresses(cluster, db1)
 
-    url = wait_for("the string has both", lambda: new in (text := printed(cluster, driver, "--database", SCHEMA if kind == "mariadb" else "postgres")) and text, 10)
+    database = SCHEMA if kind == "mariadb" else "postgres"
+    url = wait_for("the string has both", lambda: new in (text := printed(cluster, driver, "--database", database)) and text, 10)
     run_statement, keys = start_driver(cluster, driver), []
 
     def write():
