@@ -19,6 +19,7 @@
 #include "jobs/run/calendar.h"
 #include "jobs/run/launches.h"
 #include "jobs/run/supervisor.h"
+#include "jobs/survival.h"
 #include "jobs/try/trials.h"
 
 #define FOUNDERS_PACE_US 1000000u
@@ -35,6 +36,7 @@ struct service {
     struct jobs_cluster cluster;
     struct group_node nodes[GROUP_NODES_MAX]; /* that the group was opened with */
     uint64_t founders_us;
+    struct survival survival;
     /* NULL on an arbiter's host, which runs no tasks. */
     struct runner *runner;
     struct launches *launches;
@@ -368,6 +370,7 @@ static void on_work(evutil_socket_t fd, short what, void *context)
     }
     jobs_cluster_follow(&service->cluster, &raft);
     timer_set(service->timer, member_step(service->member, &raft, current_time()));
+    survival_step(&service->survival, &service->cluster, member_queue(service->member), &raft);
     if (!service->stop_by_us)
         note_state(service, &raft);
     else if (may_exit(service, &raft))

@@ -29,3 +29,10 @@ def test_the_networks_that_may_reach_the_queue_are_shown(allow):
     shown = show(BUILD, "jobs", "beanstalk = { allow = %s; };" % allow).stdout
     assert '"192.0.2.0/24"' in shown
     assert show(BUILD, "jobs", shown).returncode == 0
+
+
+@pytest.mark.parametrize("name, cause", [("arbiter", "an arbiter cannot be distant"), ("agent-galera", "no site can be distant"),
+                                         ("agent-none", "no site can be distant")])
+def test_what_cannot_be_distant(name, cause):
+    done = show(BUILD, name, sample(name).replace("node = ", 'site = "west"; distant = true; node = ', 1))
+    assert done.returncode == 2 and cause in done.stderr, done.stderr

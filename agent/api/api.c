@@ -227,10 +227,12 @@ static void forward_command(struct api *api, const struct requester *requester, 
 static void route_command(struct api *api, const struct requester *requester, Mha__ControlRequest *asked)
 {
     struct agent *agent = api->agent;
-    bool changes_nothing = request_changes_nothing(request_kind_of(asked), asked);
+    const struct request_kind *kind = request_kind_of(asked);
+    bool changes_nothing = request_changes_nothing(kind, asked);
 
     agent_gather(agent);
-    if (agent->raft.leader == 0 && !changes_nothing)
+    if (agent->raft.leader == 0 && !changes_nothing &&
+        !(kind->needs_no_leader && kind->needs_no_leader(asked)))
         requester_reply_text(
             agent, requester,
             "no leader is known here, so nothing can be decided; run mhactl status to see what is missing",

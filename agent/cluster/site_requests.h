@@ -8,4 +8,23 @@
 bool policy_choose_in_site(const struct policy_input *input, const char *site, uint64_t *node, char *error,
                            size_t size);
 
+/* A forced failover to the best host of a site. */
+struct site_failover {
+    const char *site;
+    bool old_primary_is_off;
+    bool others_are_off; /* the hosts of that site that cannot be reached */
+};
+
+struct site_failover_plan {
+    struct cluster_command command;
+    unsigned
+        voter_count; /* of a new generation (common/group/generation.h); 0: the leader proposes the command */
+    const char *voters[POLICY_NODES_MAX];
+    char loss[2048]; /* in lines for a person; also after most refusals */
+};
+
+/* On the leader, or on a host of that site that knows none. There input->state must have all of its log applied. */
+bool policy_plan_site_failover(const struct policy_input *input, const struct site_failover *asked,
+                               struct site_failover_plan *plan, char *error, size_t size);
+
 #endif

@@ -52,6 +52,7 @@ void step_report(struct step *step)
 
     mha__node_report__init(report);
     report->term = facts->raft->term;
+    report->hears_leader = facts->raft->leader != 0;
     report->database = (Mha__DbObservation *)(db ? db : &step->no_observation);
     report->database_host = (char *)facts->database_host;
     report->database_port = facts->database_port;

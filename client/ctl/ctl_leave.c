@@ -97,7 +97,7 @@ static bool still_votes(const Mha__StatusReply *status, bool removed)
 
     if (status->removed[0] || !status->formed || status->n_nodes < 2)
         return false;
-    return !removed || (status->has_quorum && self && self->voter);
+    return !removed || (status->has_quorum && self && (self->voter || self->voteless));
 }
 
 /* Only a database host can change the members. */

@@ -11,6 +11,7 @@
 #define SEGMENT_PREFIX "wal-"
 #define RESERVE_FILE "reserve"
 #define LOCK_FILE "lock"
+#define GENERATION_PREFIX "generation-" /* common/group/generation.h */
 
 #define RECEIVED_FILE "received" /* db/received_note.h */
 #define UNSYNCED_FILE "unsynced" /* likewise, but it survives a power cut */

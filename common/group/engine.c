@@ -518,9 +518,9 @@ static void on_trace_line(void *context, uint64_t now_us, const char *text)
     trace_line(group->trace, now_us, group->trace_name, text);
 }
 
-enum error_code engine_start(struct raft_group *group, struct error *err)
+enum error_code engine_start(struct raft_group *group, const struct store_recovered *recovered,
+                             struct error *err)
 {
-    const struct store_recovered *recovered = store_recovered(group->store);
     struct raft_config config = {.id = group->id,
                                  .heartbeat_us = group->heartbeat_us,
                                  .election_us = group->election_us,
@@ -557,13 +557,15 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
         return error_set(
             err, ERR_CORRUPT,
             "the data directory is inconsistent; this member cannot use it (see --verify-store)");
+    if (group->campaign_delay_us)
+        raft_trace_set_campaign_delay(&group->tracer, group->raft, clock_now_us(), group->campaign_delay_us);
     group->membership_dirty = true;
     engine_step(group);
     engine_take_output(group);
     return group->failed ? error_set(err, ERR_INTERNAL, "%s", group->why_failed) : ERR_OK;
 }
 
-void engine_close(struct raft_group *group)
+void engine_stop(struct raft_group *group)
 {
     struct held_message *held;
 
@@ -572,12 +574,21 @@ void engine_close(struct raft_group *group)
         free(held->bytes.data);
         free(held);
     }
+    draft_discard(group);
+    snapshots_drop_restore(group);
+    raft_free(group->raft);
+    group->raft = NULL;
+    raft_tracer_end(&group->tracer);
+    group->output_due = false;
+    group->write_count = group->due_entries = group->read_count = group->reads_open = 0;
+    group->durable_write = group->commit_index = group->due_bytes = 0;
+}
+
+void engine_close(struct raft_group *group)
+{
+    engine_stop(group);
     loop_free_event(&group->flush);
     loop_free_event(&group->sync);
     timer_free(group->timer);
     free(group->writes);
-    draft_discard(group);
-    snapshots_drop_restore(group);
-    raft_free(group->raft);
-    raft_tracer_end(&group->tracer);
 }

@@ -73,7 +73,7 @@ static enum error_code become_formed(struct raft_group *group, const struct grou
     log_notice("cluster \"%s\": the group is formed, with %u members; this is %s (%016llx)", group->cluster,
                membership->count, group->name, (unsigned long long)group->id);
     TRY(members_learn(group, err));
-    return engine_start(group, err);
+    return engine_start(group, store_recovered(group->store), err);
 }
 
 /* The founding membership: all configured nodes, as they greeted us. */
@@ -180,12 +180,29 @@ static enum error_code check_configuration(const struct raft_group *group, struc
     return ERR_OK;
 }
 
+enum error_code formation_resume(struct raft_group *group, const struct store_recovered *recovered,
+                                 struct error *err)
+{
+    struct wire_snapshot snapshot;
+    enum error_code failed;
+
+    /* A large one is not copied: see snapshots_map. */
+    failed = group->large
+                 ? wire_view_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err)
+                 : wire_unpack_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err);
+    if (failed != ERR_OK)
+        return error_prefix(err, "the data directory's snapshot");
+    snapshots_begin(group, &snapshot);
+    group->membership = group->membership_before = group->snapshot_membership;
+    group->formed = true;
+    TRY(members_learn(group, err));
+    return engine_start(group, recovered, err);
+}
+
 enum error_code formation_restore(struct raft_group *group, struct error *err)
 {
     const struct store_recovered *recovered = store_recovered(group->store);
     struct group_membership alone;
-    struct wire_snapshot snapshot;
-    enum error_code failed;
 
     if (!recovered->has_snapshot) {
         if (recovered->entry_count > 0)
@@ -196,17 +213,7 @@ enum error_code formation_restore(struct raft_group *group, struct error *err)
         TRY(make_founding_membership(group, &alone, err));
         return become_formed(group, &alone, err);
     }
-    /* A large one is not copied: see snapshots_map. */
-    failed = group->large
-                 ? wire_view_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err)
-                 : wire_unpack_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err);
-    if (failed != ERR_OK)
-        return error_prefix(err, "the data directory's snapshot");
-    snapshots_begin(group, &snapshot);
-    group->membership = group->snapshot_membership;
-    group->formed = true;
-    TRY(members_learn(group, err));
-    TRY(engine_start(group, err));
+    TRY(formation_resume(group, recovered, err));
     return check_configuration(group, err);
 }
 

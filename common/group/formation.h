@@ -26,6 +26,9 @@
 uint64_t formation_digest(const struct group_node *nodes, unsigned count);
 /* Restores the membership from the store, if it has one; forms a group of one. */
 enum error_code formation_restore(struct raft_group *group, struct error *err);
+/* Starts from the snapshot and the log that the store holds. */
+enum error_code formation_resume(struct raft_group *group, const struct store_recovered *recovered,
+                                 struct error *err);
 /* Something changed at a peer: forms the group if this node is to do it and all is there. */
 void formation_try(struct raft_group *group);
 /* A formed peer showed its membership, or the coordinator sent Form: takes it over if it is for us and we are

@@ -229,6 +229,8 @@ void greeting_judge(struct raft_group *group, const struct wire_hello *hello, bo
 
     why[0] = '\0';
     judge_program(group, hello, why);
+    if (why[0] == '\0' && (group->formed || formation_includes_us(group, &hello->membership)))
+        generation_judge(group, hello, why);
     if (why[0] != '\0')
         return;
     if (!limited && hello->membership_index > group->listed_index &&

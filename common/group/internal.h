@@ -7,6 +7,7 @@
  *   room.c       a large group's budget on the disk
  *   members.c    the membership that counts, its peers, and removed members
  *   change.c     the membership changed: by an operator, and what the leader does of itself
+ *   generation.c a takeover without the old majority
  *   greeting.c   admission: what a greeting says, and the peers that were refused
  *   rights.c     what an arbiter's key is good for
  *   seal.c       how entries and snapshots pass through an arbiter unchanged
@@ -20,6 +21,7 @@
 #include <sys/queue.h>
 
 #include "common/base/child.h"
+#include "common/base/data_dir.h"
 #include "common/base/repeat.h"
 #include "common/base/trace.h"
 #include "common/group/group.h"
@@ -54,6 +56,7 @@ struct peer { /* a slot; its name is "" while it is free */
     bool welcomed;            /* both greetings on our link fit: frames may go */
     bool unformed;            /* so it said in its last greeting on our link */
     struct net_conn *conn;    /* its link to us, after a fitting greeting; NULL: none */
+    uint64_t generation;      /* by that greeting */
     bool has_arbiter_key;     /* as it last said or proved: what it stores must be sealed */
     bool takes_no_arbiter_key;
     bool has_greeted;
@@ -200,7 +203,10 @@ struct raft_group {
 enum error_code engine_open(struct raft_group *group, struct error *err); /* the events */
 void engine_close(struct raft_group *group);
 /* Starts raft from the membership and what the store held. */
-enum error_code engine_start(struct raft_group *group, struct error *err);
+enum error_code engine_start(struct raft_group *group, const struct store_recovered *recovered,
+                             struct error *err);
+/* Drops raft and all that waits for it. It can be started again. */
+void engine_stop(struct raft_group *group);
 /* After every input to raft. What comes of all inputs of a loop turn is one output: it is carried out at the
  * turn's end, up to the write, and the rest in the next one, if there is a write. */
 void engine_step(struct raft_group *group);
@@ -233,6 +239,9 @@ void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot);
 /* A large group's is then used from a mapping of its file, in place of the copy that the store has read. */
 enum error_code snapshots_map(struct raft_group *group, struct raft_snapshot *snapshot, struct error *err);
 void snapshots_drop_restore(struct raft_group *group);
+/* With its seal. */
+enum error_code snapshots_pack(const struct raft_group *group, const struct wire_snapshot *snapshot,
+                               struct wire_bytes *bytes, struct error *err);
 /* One from the leader, durably. */
 enum error_code snapshots_save(struct raft_group *group, const struct raft_snapshot *snapshot,
                                struct error *err);
@@ -297,6 +306,17 @@ void addresses_tick(struct peer *peer, uint64_t now_us);
 /* ---- change.c ---- */
 /* On the leader: the next step of a change under way, if it is possible now. */
 void change_step(struct raft_group *group, uint64_t now_us);
+
+/* ---- generation.c ---- */
+uint64_t generation_of(uint64_t index);
+/* A snapshot with that index has a membership, but no state. */
+bool generation_begins_at(uint64_t index);
+/* Before a greeting is judged. true: it is of a later generation; all connections have been reset, and this member has
+ * followed, or failed. */
+bool generation_follow(struct raft_group *group, const struct wire_hello *hello, bool limited);
+/* Writes `why` if the two are of different generations. */
+void generation_judge(const struct raft_group *group, const struct wire_hello *hello,
+                      char why[WIRE_REFUSED_BYTES]);
 
 /* ---- greeting.c ---- */
 bool greeting_pack(const struct raft_group *group, const char *to, const char *refused,

@@ -100,6 +100,8 @@ static void on_answer(struct peer *peer, const struct wire_hello *hello)
     bool limited = rights_are_limited(group, net_link_by_arbiter_key(peer->link));
     char why[WIRE_REFUSED_BYTES];
 
+    if (generation_follow(group, hello, limited))
+        return;
     greeting_judge(group, hello, limited, why);
     peer->without_us_index = limited ? 0 : greeting_lacks_us(group, hello);
     if (why[0] == '\0' && strcmp(hello->name, peer->name) != 0)
@@ -174,6 +176,8 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
     bool limited = rights_are_limited(group, net_conn_by_arbiter_key(conn));
     char why[WIRE_REFUSED_BYTES];
 
+    if (generation_follow(group, hello, limited) && group->failed)
+        return;
     greeting_judge(group, hello, limited, why);
     if (why[0] == '\0' && strcmp(hello->to, group->name) != 0)
         snprintf(why, sizeof why,
@@ -200,6 +204,7 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
         net_conn_close(peer->conn); /* an older one, from before it dialled again */
     }
     peer->conn = conn;
+    peer->generation = generation_of(hello->membership_index);
     peer->has_arbiter_key = limited;
     for (unsigned i = 0; i < keys->count; i++)
         peer->has_arbiter_key |= keys->for_arbiter[i];
@@ -234,6 +239,8 @@ static void on_member_frame(struct peer *peer, const struct net_conn *conn, stru
         refusals_log(&group->refusals, clock_now_us(), net_conn_peer_address(conn), why_not);
         return;
     }
+    if (peer->generation != generation_of(group->snapshot_index))
+        return; /* one of the two was not formed when they greeted */
     peer->heard_us = clock_now_us();
     switch (frame->kind) {
     case WIRE_RAFT:

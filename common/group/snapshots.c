@@ -45,10 +45,13 @@ void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot)
     group->snapshot_index = snapshot->last_index;
     group->snapshot_bytes = snapshot->state_size;
     group->snapshot_membership = snapshot->membership;
-    if (snapshot->last_index > 0)
+    if (generation_begins_at(snapshot->last_index)) {
+        group->applied_index = snapshot->last_index;
+        group->applied_term = 0;
+        wire_free_snapshot(snapshot);
+    } else {
         group->restore = *snapshot;
-    else
-        wire_free_snapshot(snapshot); /* the founding: there is no state yet */
+    }
     group->applied_membership = group->snapshot_membership;
 }
 
@@ -160,13 +163,18 @@ static bool is_due(const struct raft_group *group, uint64_t now_us)
     return (entries >= GROUP_COMPACT_ENTRIES || bytes >= GROUP_COMPACT_BYTES) && quiet;
 }
 
-static enum error_code add_seal(const struct raft_group *group, struct wire_bytes *bytes, struct error *err)
+enum error_code snapshots_pack(const struct raft_group *group, const struct wire_snapshot *snapshot,
+                               struct wire_bytes *bytes, struct error *err)
 {
-    uint8_t digest[SHA256_DIGEST_LENGTH], *sealed = malloc(GROUP_SEAL_BYTES + bytes->size);
+    uint8_t digest[SHA256_DIGEST_LENGTH], *sealed;
 
+    TRY(wire_pack_snapshot(snapshot, bytes, err));
+    if (generation_begins_at(snapshot->last_index)) /* it is sent to nobody, and an arbiter cannot seal */
+        return ERR_OK;
+    sealed = malloc(GROUP_SEAL_BYTES + bytes->size);
     if (sealed) {
         SHA256(bytes->data, bytes->size, digest);
-        seal_snapshot(rights_sealer(group), group->applied_index, group->applied_term, digest, sealed);
+        seal_snapshot(rights_sealer(group), snapshot->last_index, snapshot->last_term, digest, sealed);
         memcpy(sealed + GROUP_SEAL_BYTES, bytes->data, bytes->size);
     }
     free(bytes->data);
@@ -185,9 +193,9 @@ static enum error_code pack_snapshot(struct raft_group *group, struct wire_bytes
     if (!group->callbacks.pack_state(group->context, &state, &snapshot.state_size))
         return error_set(err, ERR_NO_MEMORY, "no memory for the state");
     snapshot.state = state;
-    code = wire_pack_snapshot(&snapshot, out, err);
+    code = snapshots_pack(group, &snapshot, out, err);
     free(state);
-    return code == ERR_OK ? add_seal(group, out, err) : code;
+    return code;
 }
 
 /* If raft has no memory for it now, the disk's snapshot is ahead of raft's; what raft then has more of its log

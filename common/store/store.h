@@ -164,6 +164,14 @@ void store_draft_discard(struct store *store);
 
 /* ---- any store ---- */
 
+/* Copies identity, snapshot and log durably into the folder `name` below its own. The store goes on whatever comes of
+ * it, unless its own sync fails. ERR_BUSY: the disk is full. ERR_IO, ERR_INVALID. */
+enum error_code store_copy(struct store *store, const char *name, struct error *err);
+/* Raises the term by one, and then saves a snapshot that lies beyond the whole log. `out` is what a start would find,
+ * and points into `snapshot`. Errors as for store_save_snapshot. */
+enum error_code store_leave_history(struct store *store, const struct store_snapshot *snapshot,
+                                    struct store_recovered *out, struct error *err);
+
 /* The log's size since it was last restarted: the caller bounds it by taking snapshots. */
 uint64_t store_log_bytes(const struct store *store);
 void store_close(struct store *store); /* NULL is allowed */

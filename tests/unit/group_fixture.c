@@ -82,8 +82,10 @@ static enum error_code on_restore_state(void *context, uint64_t index, const voi
 
     CU_ASSERT_FATAL(size <= APPLIED_MAX);
     CU_ASSERT(index > 0);
-    CU_ASSERT(size >= node->applied_count); /* it never goes back */
-    CU_ASSERT_EQUAL(memcmp(node->applied, state, node->applied_count), 0);
+    if (!node->forgets) {
+        CU_ASSERT(size >= node->applied_count); /* it never goes back */
+        CU_ASSERT_EQUAL(memcmp(node->applied, state, node->applied_count), 0);
+    }
     if (node->newer && memchr(state, node->newer, size))
         return error_set(err, ERR_NEWER, "the state is a newer program's");
     if (size > 0 && *(const char *)state == '!')

@@ -34,7 +34,8 @@ struct node {
     uint64_t applied_index[APPLIED_MAX];
     size_t entry_bytes; /* of each entry; 0: one */
     unsigned packed, restored;
-    char newer; /* an entry or a state with it is a newer program's; 0: none is */
+    bool forgets; /* a snapshot may take back what it has applied */
+    char newer;   /* an entry or a state with it is a newer program's; 0: none is */
     unsigned reads_done, reads_lost;
     uint64_t read;            /* the newest that was answered */
     unsigned applied_at_read; /* applied_count then */

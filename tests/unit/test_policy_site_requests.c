@@ -147,6 +147,7 @@ static void decide_until_proposal(void)
         later(10000);
         decide();
         CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_CLOSE);
+        w.db[C].receiving = w.out.order.op != DB_OP_SET_ACKNOWLEDGING; /* it changes its account */
         if (w.out.order.op == DB_OP_SET_ACKNOWLEDGING)
             acknowledgers_at_a(w.out.order.node);
         if (w.out.order.op == DB_OP_SET_COMMIT_RULE)
@@ -205,6 +206,47 @@ static void test_a_plain_switchover_stays_near(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(error, "mhactl switchover --to-site far"));
 }
 
+static struct site_failover_plan plan;
+
+static bool is_planned(const char *site, bool others_are_off)
+{
+    struct site_failover asked = {.site = site, .others_are_off = others_are_off};
+
+    return policy_plan_site_failover(&w.input, &asked, &plan, error, sizeof error);
+}
+
+static void test_a_takeover(void)
+{
+    layout_is("eeff");
+    CU_ASSERT_FALSE(is_planned("far", false));
+    CU_ASSERT_STRING_EQUAL(error, "a is the primary and is serving; use mhactl switchover");
+    seen_from(C);
+    w.raft = (struct raft_status){.term = TERM, .waits_for = ""};
+    w.db[A].received = w.db[A].executed = (char *)"0-1-15";
+    w.db[D].received = (char *)"0-1-12";
+    w.nodes[A - 1].heard_us = w.nodes[A - 1].reported_us = NOW_US - 9 * E_US;
+    CU_ASSERT_FALSE(is_planned("far", false));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "2 of the 3 voters are reachable"));
+    w.nodes[B - 1].heard_us = w.nodes[B - 1].reported_us = NOW_US - 9 * E_US;
+    w.report[D].hears_leader = true;
+    CU_ASSERT_FALSE(is_planned("far", false));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "d is reachable and hears a leader"));
+    w.report[D].hears_leader = false;
+    CU_ASSERT_FALSE(is_planned("east", false));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "run this on a database host in east"));
+    CU_ASSERT(is_planned("far", false));
+    CU_ASSERT(plan.command.node == D && plan.command.old_primary_is_off && plan.voter_count == 2);
+    CU_ASSERT_PTR_NOT_NULL(strstr(plan.loss, "a, as last reported 9 s ago: 3 transactions are missing"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(plan.loss, "arb may be running"));
+    w.nodes[D - 1].heard_us = w.nodes[D - 1].reported_us = NOW_US - 9 * E_US;
+    CU_ASSERT_FALSE(is_planned("far", false));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "unreachable: d."));
+    CU_ASSERT(is_planned("far", true));
+    CU_ASSERT(plan.command.node == C && plan.voter_count == 1);
+    w.raft.held_until_us = NOW_US + 1;
+    CU_ASSERT_FALSE(is_planned("far", true));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -215,6 +257,7 @@ int main(void)
         {"the target votes and then joins", test_the_target_votes_and_then_joins},
         {"a target that gets no vote", test_a_target_that_gets_no_vote},
         {"a plain switchover stays near", test_a_plain_switchover_stays_near},
+        {"a takeover", test_a_takeover},
     };
 
     return run_policy_tests("policy: requests for sites", tests, sizeof tests / sizeof tests[0]);

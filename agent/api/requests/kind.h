@@ -63,6 +63,8 @@ struct request_kind {
     unsigned (*level_of)(const Mha__ControlRequest *asked);
     /* true: a question in the shape of a command. Nothing is proposed, and the leader's answer is all. */
     bool (*changes_nothing)(const Mha__ControlRequest *asked);
+    /* true: if no leader is known, the agent that was asked takes it as if it led. */
+    bool (*needs_no_leader)(const Mha__ControlRequest *asked);
     /* Asks other hosts or programs first. Now or later, it replies to the requester or calls parts->cleared. */
     void (*preflight)(struct api_parts *parts, const struct requester *requester,
                       const Mha__ControlRequest *asked);

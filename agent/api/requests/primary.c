@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/api/parts.h"
+#include "agent/api/requests/site_failover.h"
 #include "agent/api/requests/table.h"
 #include "agent/cluster/mode.h"
 #include "agent/cluster/site_requests.h"
@@ -216,6 +217,11 @@ static bool failover_is_preview(const Mha__ControlRequest *asked)
     return asked->failover->explain;
 }
 
+static bool failover_names_site(const Mha__ControlRequest *asked)
+{
+    return text_after(asked->failover->to, SITE_AS_TARGET) != NULL;
+}
+
 static bool accept_failover(struct agent *agent, const Mha__ControlRequest *asked, struct proposal *out)
 {
     const struct policy_input *input = &agent->step.input;
@@ -225,6 +231,8 @@ static bool accept_failover(struct agent *agent, const Mha__ControlRequest *aske
     if (!failover->accept_data_loss && !failover->explain)
         return proposal_refuse(out, "a forced failover may lose acknowledged writes: confirm with "
                                     "--accept-data-loss, or use mhactl switchover");
+    if (failover_names_site(asked))
+        return site_failover_accept(agent, asked, out);
     if (!proposal_find_node(out, agent, failover->to, &node))
         return false;
     if (failover->explain) /* what is at stake is explained even if it would be refused */
@@ -246,6 +254,7 @@ const struct request_kind request_failover = {
     .role = ROLE_ADMIN,
     .words_of = describe_failover,
     .changes_nothing = failover_is_preview,
+    .needs_no_leader = failover_names_site,
     .accept = accept_failover,
     .outcome_seen = failover_seen,
     .promotes = true,

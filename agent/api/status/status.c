@@ -10,6 +10,7 @@
 #include "agent/cluster/mode.h"
 #include "agent/cluster/vip.h"
 #include "common/group/facts.h"
+#include "common/group/generation.h"
 #include "common/status/finding.h"
 #include "common/status/status.h"
 
@@ -148,6 +149,7 @@ static void fill_members(struct agent *agent, struct status_storage *storage)
     storage->reply.changing =
         (char *)group_changing(agent->group, storage->changing, sizeof storage->changing);
     storage->reply.removed = (char *)group_removed(agent->group);
+    storage->reply.generations = group_generations(agent->group);
 }
 
 static void fill_backups(struct agent *agent, struct status_storage *storage)
