@@ -10,7 +10,7 @@ from bed.jobs import Queue
 from bed.server import settle
 from bed.sites import LAYOUTS, layout
 from members import listed, member
-from steps import last_change, no_primary_for, set_aside
+from steps import caught_up, last_change, no_primary_for, set_aside
 from tiers import SERVERS
 
 pytestmark = pytest.mark.full
@@ -34,6 +34,8 @@ def begin(make_cluster, kind, sites=LAYOUTS["2+distant"], **options):
 
 
 def move(cluster, site, voters):
+    for node in site.data:
+        caught_up(cluster, node)
     done = cluster.mhactl("switchover", "--to-site", site.name, node=cluster.data[0])
     assert done.returncode == 0, done
     assert cluster.wait_primary().site is site
@@ -190,6 +192,7 @@ def test_one_survivor_that_has_restarted(make_cluster, kind):
     survivor.server.start()
     take_over(cluster, survivor, "--others-are-off")
     assert cluster.wait_primary() is survivor
+    wait_for("the queue serves", lambda: "serving; db3 leads" in survivor.host.log("jobs").partition("takes over")[2], 20)
     queue.client(survivor.host).put(b"after")
     for node in (other, *east.nodes):
         node.power_on()
