@@ -245,7 +245,7 @@ def slice_of(test):
     if test.startswith("tests/cluster/backup/"):
         # A file that is named after MySQL has MariaDB's cases too.
         return "backup-" + (server_of(test.partition("::")[2]) or server_of(test) or "postgresql")
-    if test.startswith("tests/cluster/test_sites.py"):
+    if test.startswith(("tests/cluster/test_sites.py", "tests/cluster/test_sites_distant.py")):
         return "sites-" + server_of(test)
     named = re.search("|".join(CASES), case)
     return named[0] if named else server_of(test) or "tools"
