@@ -10,10 +10,10 @@ static bool in_sync(const struct policy_input *input, const struct policy_node *
     return cluster_sync_find(&input->state->sync, node->id) != NULL;
 }
 
-static const char *stops_without(const struct policy_input *input, const struct policy_node *node)
+static const char *stops_without(const struct policy_input *input, node_set lost)
 {
-    if (node->id != input->state->primary.node || !node->id || input->state->sync.acks > 0 ||
-        policy_may_lose(input))
+    if (!(lost & node_set_of(input, policy_find_node(input, input->state->primary.node))) ||
+        input->state->sync.acks > 0 || policy_may_lose(input))
         return NULL;
     return "no other node may be promoted: the service stops until it is back, or an operator accepts the "
            "loss of data";

@@ -4,7 +4,7 @@
 #ifndef MHA_CLUSTER_MODE_H
 #define MHA_CLUSTER_MODE_H
 
-#include "agent/cluster/policy.h"
+#include "agent/cluster/node_set.h"
 
 struct policy_mode {
     void (*decide)(struct policy_tracker *tracker, const struct policy_input *input,
@@ -25,13 +25,13 @@ struct policy_mode {
     /* Commits reach it before they are acknowledged. */
     bool (*in_sync)(const struct policy_input *input, const struct policy_node *node);
 
-    /* Static texts for verdict.h: why replication could not go on without that node; NULL: it could. */
-    const char *(*stops_without)(const struct policy_input *input, const struct policy_node *node);
-    /* What clients notice if a node outside the sync set fails. The member is NULL where that is nothing. */
-    const char *(*stalls_without)(const struct policy_input *input, const struct policy_node *node);
+    /* Static texts for verdict.h: why replication could not go on without those nodes; NULL: it could. */
+    const char *(*stops_without)(const struct policy_input *input, node_set lost);
+    /* What clients notice if nodes outside the sync set fail. The member is NULL where that is nothing. */
+    const char *(*stalls_without)(const struct policy_input *input, node_set lost);
     /* Says so if a majority other than the agents' has no vote to spare. The member may be NULL. */
     bool (*lacks_spare_vote)(const struct policy_input *input, char *text, size_t size);
-    const char *takeover;
+    const char *takeover; /* has " takes over", before which names may be put instead */
     /* What a rebuild of that node that has begun costs the clients: static text; NULL: nothing. The member may be NULL. */
     const char *(*rebuild_costs)(const struct policy_input *input, uint64_t node);
 };

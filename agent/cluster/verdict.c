@@ -272,8 +272,8 @@ static struct outcome without_primary(const struct assessment *all)
 
     if (input->state->pause.id)
         return (struct outcome){"it restarts in place, or no node takes over until the pause ends", false};
-    if (all->mode->stops_without(input, all->primary))
-        return (struct outcome){all->mode->stops_without(input, all->primary), false};
+    if (all->mode->stops_without(input, node_set_of(input, all->primary)))
+        return (struct outcome){all->mode->stops_without(input, node_set_of(input, all->primary)), false};
     if (all->successors == 0)
         return (struct outcome){"no other node is fit to take over", false};
     if (policy_never_promoted_member(input))
@@ -316,10 +316,10 @@ static struct outcome outcome_without(const struct assessment *all, const struct
         return without_primary(all);
     if (cluster_sync_find(&all->input->state->sync, node->id))
         return without_sync_member(all, node);
-    if (all->mode->stops_without(all->input, node))
-        return (struct outcome){all->mode->stops_without(all->input, node), false};
+    if (all->mode->stops_without(all->input, node_set_of(all->input, node)))
+        return (struct outcome){all->mode->stops_without(all->input, node_set_of(all->input, node)), false};
     if (all->mode->stalls_without)
-        return (struct outcome){all->mode->stalls_without(all->input, node), true};
+        return (struct outcome){all->mode->stalls_without(all->input, node_set_of(all->input, node)), true};
     return (struct outcome){
         holds_readers(node) ? "nothing changes for writers" : "nothing changes for clients", true};
 }

@@ -18,6 +18,7 @@
 #define MHA_AGENT_GALERA_H
 
 #include "agent/cluster/doubt.h"
+#include "agent/cluster/node_set.h"
 #include "agent/cluster/policy_internal.h"
 #include "common/status/galera.h"
 
@@ -188,8 +189,8 @@ void galera_explain_force(const struct policy_input *input, uint64_t to, char *t
 
 void galera_summary(const struct policy_input *input, char *text, size_t size);
 struct node_health galera_health(const struct policy_input *input, const struct policy_node *node);
-const char *galera_stops_without(const struct policy_input *input, const struct policy_node *node);
-const char *galera_stalls_without(const struct policy_input *input, const struct policy_node *node);
+const char *galera_stops_without(const struct policy_input *input, node_set lost);
+const char *galera_stalls_without(const struct policy_input *input, node_set lost);
 const char *galera_rebuild_costs(const struct policy_input *input, uint64_t node);
 
 #endif

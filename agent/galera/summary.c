@@ -245,32 +245,43 @@ static bool votes_in_galera(const struct policy_input *input, const struct polic
     return galera_view_has(view, node);
 }
 
-const char *galera_stops_without(const struct policy_input *input, const struct policy_node *node)
+static unsigned count_galera_votes(const struct policy_input *input, node_set nodes)
 {
-    unsigned size, lost = 1;
+    unsigned votes = 0;
 
-    if (!votes_in_galera(input, node))
+    for (unsigned i = 0; i < input->node_count; i++)
+        votes += node_set_has(nodes, i) && votes_in_galera(input, &input->nodes[i]);
+    return votes;
+}
+
+const char *galera_stops_without(const struct policy_input *input, node_set lost)
+{
+    unsigned size, votes = count_galera_votes(input, lost), joiners = 0;
+    bool has_data = false;
+
+    if (!votes)
         return NULL;
     /* A joiner votes, but ends if it loses its donor. */
     for (unsigned i = 0; i < input->node_count; i++) {
-        const struct policy_node *other = &input->nodes[i];
-        lost += other != node && galera_state(input, other) && votes_in_galera(input, other) &&
-                !galera_is_synced(input, other);
+        const struct policy_node *node = &input->nodes[i];
+        has_data |= node_set_has(lost, i) && !node->arbiter;
+        joiners += !node_set_has(lost, i) && galera_state(input, node) && votes_in_galera(input, node) &&
+                   !galera_is_synced(input, node);
     }
     size = galera_state(input, writer_of(input))->cluster_size;
-    if (size > 2 * lost)
+    if (size > 2 * (votes + joiners))
         return NULL;
-    if (size > 2)
+    if (size > 2 * votes)
         return "Galera may lose its majority, because another of its members is not synced";
-    return node->arbiter ? "Galera loses its majority: writes stop until it has been bootstrapped again"
-                         : "Galera loses its majority: writes stop until it is back, or an operator accepts "
-                           "the loss of data";
+    return has_data ? "Galera loses its majority: writes stop until it is back, or an operator accepts the "
+                      "loss of data"
+                    : "Galera loses its majority: writes stop until it has been bootstrapped again";
 }
 
-const char *galera_stalls_without(const struct policy_input *input, const struct policy_node *node)
+const char *galera_stalls_without(const struct policy_input *input, node_set lost)
 {
-    return votes_in_galera(input, node) ? "writes wait until Galera has evicted it, then continue"
-                                        : "nothing changes for clients";
+    return count_galera_votes(input, lost) ? "writes wait until Galera has evicted it, then continue"
+                                           : "nothing changes for clients";
 }
 
 #define COPY_BLOCKS "with this wsrep_sst_method, a donor takes no writes until the copy has ended"

@@ -252,9 +252,9 @@ static void explain_force(const struct policy_input *input, uint64_t to, char *t
     refuse_choice(input, to, false, NULL, text, size);
 }
 
-static const char *stalls_without(const struct policy_input *input, const struct policy_node *node)
+static const char *stalls_without(const struct policy_input *input, node_set lost)
 {
-    (void)input, (void)node;
+    (void)input, (void)lost;
     return "the queue goes on, after an election at most";
 }
 

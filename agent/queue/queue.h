@@ -10,6 +10,7 @@
 #ifndef MHA_AGENT_QUEUE_H
 #define MHA_AGENT_QUEUE_H
 
+#include "agent/cluster/node_set.h"
 #include "agent/cluster/policy_internal.h"
 
 bool queue_node_serves(const struct policy_input *input, const struct policy_node *node);
@@ -22,7 +23,7 @@ const struct policy_node *queue_best_other(const struct policy_input *input);
 struct node_health queue_node_health(const struct policy_input *input, const struct policy_node *node);
 
 /* By input->jobs, since the queue has members of its own, and an arbiter does not report on its mha4rdb-jobs. */
-const char *queue_stops_without(const struct policy_input *input, const struct policy_node *lost);
+const char *queue_stops_without(const struct policy_input *input, node_set lost);
 bool queue_lacks_spare_vote(const struct policy_input *input, char *text, size_t size);
 void queue_summarise(const struct policy_input *input, char *text, size_t size);
 

@@ -20,12 +20,12 @@ static bool holds_queue(const struct policy_input *input, const struct policy_no
     return false;
 }
 
-static unsigned count_holders(const struct policy_input *input, const struct policy_node *except)
+static unsigned count_holders(const struct policy_input *input, node_set except)
 {
     unsigned count = 0;
 
     for (unsigned i = 0; i < input->node_count; i++)
-        count += &input->nodes[i] != except && holds_queue(input, &input->nodes[i]);
+        count += !node_set_has(except, i) && holds_queue(input, &input->nodes[i]);
     return count;
 }
 
@@ -39,7 +39,7 @@ static unsigned count_copies(const struct policy_input *input)
     return voters ? voters / 2 + 1 : 0;
 }
 
-const char *queue_stops_without(const struct policy_input *input, const struct policy_node *lost)
+const char *queue_stops_without(const struct policy_input *input, node_set lost)
 {
     if (!count_copies(input))
         return "the queue may stop: " NOT_KNOWN;
@@ -50,7 +50,7 @@ const char *queue_stops_without(const struct policy_input *input, const struct p
 
 bool queue_lacks_spare_vote(const struct policy_input *input, char *text, size_t size)
 {
-    unsigned needed = count_copies(input), holders = count_holders(input, NULL);
+    unsigned needed = count_copies(input), holders = count_holders(input, 0);
 
     if (!needed) {
         snprintf(text, size, NOT_KNOWN);

@@ -210,12 +210,12 @@ static void test_a_joiner_adds_no_redundancy(void)
 {
     a_serves("abc");
     servers[A].cluster_size = 3;
-    CU_ASSERT_PTR_NULL(galera_stops_without(&w.input, &w.nodes[A - 1]));
+    CU_ASSERT_PTR_NULL(galera_stops_without(&w.input, node_set_of(&w.input, &w.nodes[A - 1])));
     waits_at(C, OURS, SEQNO);
     servers[C].phase = MHA__GALERA_PHASE__GALERA_STARTING;
-    CU_ASSERT_PTR_NOT_NULL(galera_stops_without(&w.input, &w.nodes[A - 1]));
-    CU_ASSERT_PTR_NOT_NULL(galera_stops_without(&w.input, &w.nodes[B - 1]));
-    CU_ASSERT_PTR_NULL(galera_stops_without(&w.input, &w.nodes[C - 1]));
+    CU_ASSERT_PTR_NOT_NULL(galera_stops_without(&w.input, node_set_of(&w.input, &w.nodes[A - 1])));
+    CU_ASSERT_PTR_NOT_NULL(galera_stops_without(&w.input, node_set_of(&w.input, &w.nodes[B - 1])));
+    CU_ASSERT_PTR_NULL(galera_stops_without(&w.input, node_set_of(&w.input, &w.nodes[C - 1])));
 }
 
 static void test_a_long_ist_is_left_alone(void)
