@@ -3,6 +3,7 @@
 #include <sys/statvfs.h>
 
 #include "common/base/clock.h"
+#include "common/group/internal.h"
 
 bool group_disk_free(const char *data_dir, uint64_t *mb)
 {
@@ -14,6 +15,17 @@ bool group_disk_free(const char *data_dir, uint64_t *mb)
     return true;
 }
 
+static void report_round_trip(const struct raft_group *group, const char *name, struct group_facts *storage,
+                              Mha__CheckFacts *out)
+{
+    Mha__RoundTrip *trip = &storage->round_trips[out->n_round_trips];
+
+    mha__round_trip__init(trip);
+    trip->name = (char *)name;
+    trip->us = net_link_round_trip_us(peers_by_name((struct raft_group *)group, name)->link);
+    storage->round_trip_pointers[out->n_round_trips++] = trip;
+}
+
 void group_report_facts(const struct raft_group *group, const char *data_dir, struct group_facts *storage,
                         Mha__CheckFacts *out)
 {
@@ -22,11 +34,14 @@ void group_report_facts(const struct raft_group *group, const char *data_dir, st
     out->program_version = (char *)MHA_VERSION;
     out->wall_clock_us = clock_wall_us();
     out->peers = storage->pointers;
-    out->n_peers = 0;
+    out->round_trips = storage->round_trip_pointers;
+    out->n_peers = out->n_round_trips = 0;
     for (unsigned i = 0; i < group_member_count(group); i++) {
         Mha__PeerTrouble *peer = &storage->peers[out->n_peers];
         struct group_member member;
         group_member_at(group, i, &member);
+        if (!member.self && member.connected)
+            report_round_trip(group, member.name, storage, out);
         if (member.self || member.connected)
             continue;
         mha__peer_trouble__init(peer);

@@ -8,10 +8,11 @@
 /* What the lists of a filled-in CheckFacts point to; the names and reasons belong to the group. */
 struct group_facts {
     Mha__PeerTrouble peers[GROUP_TOLD_MAX], *pointers[GROUP_TOLD_MAX];
+    Mha__RoundTrip round_trips[GROUP_TOLD_MAX], *round_trip_pointers[GROUP_TOLD_MAX];
 };
 
-/* This program's version and what its wall clock shows, the members that it has no connection to, and the
- * room on the disk of `data_dir` (NULL: not that; some file systems take their time). */
+/* This program's version and what its wall clock shows, the members that it has no connection to, the round
+ * trips to the others, and the room on the disk of `data_dir` (NULL: not that; some file systems take their time). */
 void group_report_facts(const struct raft_group *group, const char *data_dir, struct group_facts *storage,
                         Mha__CheckFacts *out);
 

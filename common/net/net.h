@@ -107,6 +107,8 @@ enum error_code net_link_new(struct net_group *group, const char *address, void 
 void net_link_free(struct net_link *link);
 void *net_link_user(const struct net_link *link);
 bool net_link_up(const struct net_link *link);
+/* The shortest that the kernel has measured in the last minutes; 0: it is not up, or nothing is known. */
+uint32_t net_link_round_trip_us(const struct net_link *link);
 /* false: not up, or more than 4 MiB already wait: dropped. */
 bool net_link_send(struct net_link *link, const void *data, size_t size);
 /* Nothing that was sent is still in this process (nor is it, where the link is not up). */
