@@ -3,6 +3,7 @@
 
 #include "client/ctl/jobs.h"
 #include "common/status/finding.h"
+#include "common/status/node_site.h"
 
 #define KEY "restart"
 
@@ -30,7 +31,8 @@ static bool must_wait(const Mha__StatusReply *status, char why[STATUS_WHY_BYTES]
         }
     }
     for (size_t i = 0; i < status->n_nodes; i++)
-        hosts += status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER;
+        hosts += status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER &&
+                 !node_is_far(status, status->nodes[i]);
     if (hosts < 2 || status_bears_a_failure(status, reason, sizeof reason))
         return false;
     snprintf(why, STATUS_WHY_BYTES, "the cluster is not redundant: %s", reason);

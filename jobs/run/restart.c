@@ -16,6 +16,7 @@
 #include "common/status/finding.h"
 #include "common/status/galera.h"
 #include "common/status/node_health.h"
+#include "common/status/node_site.h"
 #include "common/status/status.h"
 
 #define REASON "rolling restart"
@@ -138,12 +139,14 @@ static bool is_primary(const struct restart *restart)
     return restart->self == status_primary(restart->reply->status);
 }
 
+/* Far replicas could not take over. */
 static bool is_alone(const struct restart *restart)
 {
     const Mha__StatusReply *status = restart->reply->status;
 
     for (size_t i = 0; i < status->n_nodes; i++)
-        if (!status->nodes[i]->self && status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER)
+        if (!status->nodes[i]->self && status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER &&
+            !node_is_far(status, status->nodes[i]))
             return false;
     return true;
 }
@@ -175,6 +178,8 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
         const Mha__NodeStatus *node = status->nodes[i];
         bool replicates = node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && node != status_primary(status);
 
+        if (!node->self && node_is_far(status, node))
+            continue;
         snprintf(why, WHY_BYTES, "%s: %s", node->name,
                  node_is_drained(status, node)          ? "out of service"
                  : node_health_cause(node) == HEALTH_OK ? "it is catching up"
@@ -187,7 +192,10 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
     snprintf(why, WHY_BYTES, "%s", status->summary);
     if (!status_takes_writes(status) || status_switchover(status))
         return WAIT;
-    return is_alone(restart) || status_bears_a_failure(status, why, WHY_BYTES) ? READY : WAIT;
+    return is_alone(restart) || node_is_far(status, restart->self) ||
+                   status_bears_a_failure(status, why, WHY_BYTES)
+               ? READY
+               : WAIT;
 }
 
 static enum verdict may_begin(struct restart *restart, char why[WHY_BYTES])
