@@ -170,6 +170,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
         agent_follow_vip(agent);
     agent_log_readers(agent);
     stalls_track(agent->stalls, &agent->step.input);
+    far_lag_track(&agent->far_lag, &agent->step.input);
     name_former_members(agent);
     trace_flush(agent->trace);
     if (agent->report_due || agent->raft.term != agent->report_term)
@@ -334,6 +335,7 @@ void agent_free(struct agent *agent)
     net_free(agent->net);
     timer_free(agent->timer);
     stalls_free(agent->stalls);
+    far_lag_free(&agent->far_lag);
     policy_tracer_end(&agent->tracer);
     trace_close(agent->trace);
     for (unsigned i = 0; i < agent->node_count; i++)

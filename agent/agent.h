@@ -81,6 +81,7 @@ struct agent {
     unsigned worker_probe_ms, worker_standstill_ms; /* the timeouts that it goes by; 0: its file's */
     struct brake brake;
     struct stalls *stalls; /* cluster/stalls.h */
+    struct far_lag far_lag;
 
     struct rebuild_child *rebuild;
     char set_aside[GROUP_PATH_BYTES + 128]; /* where its errant transactions were last saved; "" */

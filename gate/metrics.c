@@ -10,6 +10,7 @@
 #include "common/status/drained.h"
 #include "common/status/galera.h"
 #include "common/status/jobs_verdict.h"
+#include "common/status/node_site.h"
 #include "common/status/status.h"
 #include "common/status/tries.h"
 
@@ -239,6 +240,30 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
     put_gauge(writer, "is_paused", status_pause(status) != NULL, "Whether failover is paused.");
     write_change_times(writer, status->state);
     write_last_change(writer, status->state);
+}
+
+/* ---- sites ---- */
+
+static void write_sites(struct writer *writer, const Mha__StatusReply *status, const Mha__NodeStatus *self)
+{
+    const Mha__Verdict *verdict = status->verdict;
+
+    if (!verdict || !verdict->n_sites)
+        return;
+    begin_gauge(writer, "site_info", "Always 1; this member's site.");
+    put_sample(writer, "site", node_site(status, self).name, 1);
+    if (verdict->in_two_sites || verdict->in_one_site)
+        put_gauge(writer, "commits_in_two_sites", verdict->in_two_sites,
+                  "Whether every acknowledged commit is in two sites; absent where that is not promised.");
+    begin_gauge(writer, "site_survivable", "Whether clients could still write after the loss of that site.");
+    for (size_t i = 0; i < verdict->n_sites; i++)
+        put_sample(writer, "site", verdict->sites[i]->name, verdict->sites[i]->survivable);
+    begin_gauge(writer, "distant_lag_seconds", "The writes of how long a distant site may lack.");
+    for (size_t i = 0; i < verdict->n_sites; i++) {
+        const Mha__SiteVerdict *site = verdict->sites[i];
+        if (site->lag_is_known || site->lag_ms)
+            sample_us(writer, "site", site->name, (site->lag_ms + site->unseen_ms) * 1000);
+    }
 }
 
 /* ---- backups ---- */
@@ -506,6 +531,7 @@ char *metrics_write(const struct status_view *view, size_t *size)
         write_group(&writer, view->status, self);
     if (self && !status_is_arbiters(view->status)) {
         write_cluster(&writer, view->status);
+        write_sites(&writer, view->status, self);
         write_node(&writer, view, self);
         write_galera(&writer, view->status, self);
         write_backups(&writer, view->status, self);

@@ -42,6 +42,15 @@ static uint64_t campaign_delay(const struct policy_input *input, bool promotable
     return cluster_sync_find(&input->state->sync, input->self->id) ? election_us / 4 : election_us / 2;
 }
 
+/* It replicates, and the sync set is complete without it. */
+static bool stands_by_for_sites(const struct policy_input *input)
+{
+    return input->db->receiving && input->db->applying &&
+           !cluster_sync_find(&input->state->sync, input->self->id) &&
+           !cluster_exclusion_find(input->state, input->self->id) &&
+           (policy_commits_span_sites(input) || policy_separation(input, input->self) == SEPARATION_FAR);
+}
+
 void policy_decide(struct policy_tracker *tracker, const struct policy_input *input,
                    struct policy_output *output)
 {
@@ -53,8 +62,9 @@ void policy_decide(struct policy_tracker *tracker, const struct policy_input *in
     }
     output->promotable =
         policy_promotable(input, input->self, output->waiting_for, sizeof output->waiting_for);
-    if (policy_never_promoted(input, input->self) && input->state->primary.epoch == input->raft->term &&
-        input->db && input->db->state == MHA__DB_STATE__DB_UP)
+    if (input->state->primary.epoch == input->raft->term && input->db &&
+        input->db->state == MHA__DB_STATE__DB_UP &&
+        (policy_never_promoted(input, input->self) || stands_by_for_sites(input)))
         output->waiting_for[0] = '\0'; /* that is as intended, and nothing waits for it */
     output->campaign_delay_us = campaign_delay(input, output->promotable);
     if (input->raft->role != RAFT_LEADER) {

@@ -133,6 +133,7 @@ struct policy_input {
     bool stopping;              /* the agent is stopping: give up what it holds, hand over, start nothing */
     const char *archived, *archive_error; /* BackupState's position and error on this host; NULL: none */
     const struct Mha__JobsSummary *jobs;  /* of this host's queue; only for the status, otherwise NULL */
+    const struct far_lag *far_lag;        /* likewise */
 };
 
 /* What the leader changes about the commit rule with the database's help. */

@@ -74,7 +74,7 @@ static void describe_uncertainty(const struct policy_input *input, const struct 
 
 /* The successor goes on applying while the others wait for the election timeout. Which one it will be is not
  * known, so the slowest counts. */
-void takeover_time_predict(const struct policy_input *input, const bool *successor, uint64_t asked_us,
+void takeover_time_predict(const struct policy_input *input, node_set successors, uint64_t asked_us,
                            struct takeover_time *out)
 {
     uint64_t longest_ms = input->settings.election_us / 1000;
@@ -83,7 +83,7 @@ void takeover_time_predict(const struct policy_input *input, const bool *success
     for (unsigned i = 0; i < input->node_count; i++) {
         const Mha__DbObservation *db = policy_fresh_db(input, &input->nodes[i]);
 
-        if (!successor[i])
+        if (!node_set_has(successors, i))
             continue;
         if (!db || (!db->drained && !db->drain_ms)) { /* an older agent, or a server that does not tell */
             out->why_uncertain[0] = '\0';

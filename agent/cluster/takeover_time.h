@@ -3,16 +3,16 @@
 #ifndef MHA_CLUSTER_TAKEOVER_TIME_H
 #define MHA_CLUSTER_TAKEOVER_TIME_H
 
-#include "agent/cluster/policy.h"
+#include "agent/cluster/node_set.h"
 
 struct takeover_time {
     uint64_t ms;             /* 0: not known */
     char why_uncertain[512]; /* why it may be far off; "": no reason was seen */
 };
 
-/* `successor` is as the input's nodes, and true for at least one. `asked_us`: the replicas were asked for a new
+/* `successors` is not empty. `asked_us`: the replicas were asked for a new
  * probe then; 0: their regular probes will do. */
-void takeover_time_predict(const struct policy_input *input, const bool *successor, uint64_t asked_us,
+void takeover_time_predict(const struct policy_input *input, node_set successors, uint64_t asked_us,
                            struct takeover_time *out);
 /* Whether the time may depend on this member's backlog, and the probe that showed it began before `at_us`.
  * Its report's transit time is unknown and taken as zero. */

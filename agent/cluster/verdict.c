@@ -4,23 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/assessment.h"
 #include "agent/cluster/doubt.h"
-#include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/site_vip.h"
 #include "agent/cluster/vip.h"
 #include "common/status/tries.h"
-
-/* What the sentences are made of. Arrays are as the input's nodes. */
-struct assessment {
-    const struct policy_mode *mode;
-    const struct policy_input *input;
-    const struct policy_node *primary; /* NULL: none */
-    unsigned voters, heard, successors;
-    bool successor[POLICY_NODES_MAX];
-    char fault[POLICY_NODES_MAX][HEALTH_TEXT_BYTES / 2]; /* "": none that counts */
-    bool endangers[POLICY_NODES_MAX];      /* the fault may cost a takeover, and not only a rebuild */
-    const char *why_not[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
-};
 
 __attribute__((format(printf, 3, 4))) static void append_on_one_line(char *text, size_t size,
                                                                      const char *format, ...)
@@ -109,21 +98,47 @@ static bool describe_vip_trouble(const struct policy_input *input, const struct 
     return text[0] != '\0';
 }
 
+/* The one whose addresses it must have: who has those in service, or else the first host of its own site. */
+static const struct policy_node *find_vip_model(const struct policy_input *input,
+                                                const struct policy_node *node)
+{
+    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
+    const struct policy_node *model = policy_vip_holder(input);
+
+    if (!model)
+        model = primary && primary->report && primary->report->vip && policy_node_reachable(input, primary)
+                    ? primary
+                    : input->self;
+    if (!policy_vips_are_apart(input, node, model))
+        return model;
+    for (model = input->nodes; model != node; model++)
+        if (site_is_shared(policy_site(input, model), policy_site(input, node)) && model->report &&
+            model->report->vip && policy_node_reachable(input, model))
+            break;
+    return model;
+}
+
 /* One that is ahead in a change of the address is not at fault. */
 static bool describe_other_vip(const struct policy_input *input, const struct policy_node *node, char *text,
                                size_t size)
 {
-    const char *used = policy_vip_in_service(input);
+    const struct policy_node *model = find_vip_model(input, node);
+    const Mha__VipState *used = model && model->report ? model->report->vip : NULL;
     const char *own = node->report && node->report->vip ? node->report->vip->address : "none";
-    const Mha__VipState *served = policy_vip_holder(input) ? policy_vip_holder(input)->report->vip : NULL;
     bool ahead = cluster_vip_awaits(&input->state->vip, input->state->primary.node) &&
                  strcmp(own, input->state->vip.address) == 0;
 
-    if (node->report && used[0] && strcmp(own, used) != 0 && !ahead)
-        append_on_one_line(text, size, "VIP: it would take %s, but clients use %s", own, used);
-    else if (node->report && policy_vip_lacking(node->report->vip, served))
+    if (!node->report || !used)
+        return false;
+    if (used->address[0] && strcmp(own, used->address) != 0 && !ahead)
+        append_on_one_line(text, size, "VIP: it would take %s, but %s %s", own,
+                           strcmp(used->address, policy_vip_in_service(input)) == 0
+                               ? "clients use"
+                               : SPRINTF("%s, in the same site, would take", model->name),
+                           used->address);
+    else if (used->held && policy_vip_lacking(node->report->vip, used))
         append_on_one_line(text, size, "VIP: it would not take %s, which its agent.conf does not name",
-                           policy_vip_lacking(node->report->vip, served));
+                           policy_vip_lacking(node->report->vip, used));
     return text[0] != '\0';
 }
 
@@ -202,6 +217,8 @@ static const char *why_no_successor(const struct policy_input *input, const stru
 {
     if (health_level_of(health->cause) > HEALTH_LEVEL_NOTE)
         return health->text;
+    if (node->learner && policy_separation(input, node) == SEPARATION_FAR)
+        return "its site is distant";
     if (policy_never_promoted(input, node))
         return "its priority is \"never\"";
     if (!policy_mode(input)->in_sync(input, node) && !policy_may_lose(input))
@@ -216,11 +233,6 @@ static const char *why_no_successor(const struct policy_input *input, const stru
 
 /* ---- one more failure ---- */
 
-struct outcome {
-    const char *then;
-    bool harmless;
-};
-
 static bool holds_readers(const struct policy_node *node)
 {
     const Mha__VipState *vip = node->report ? node->report->vip : NULL;
@@ -234,15 +246,6 @@ static bool holds_readers(const struct policy_node *node)
 static bool has_spare_vote(const struct assessment *all)
 {
     return all->heard > all->voters / 2 + 1;
-}
-
-/* `except` may be NULL. */
-static bool is_endangered(const struct assessment *all, const struct policy_node *except)
-{
-    for (unsigned i = 0; i < all->input->node_count; i++)
-        if (&all->input->nodes[i] != except && all->endangers[i])
-            return true;
-    return false;
 }
 
 static bool has_fault(const struct assessment *all)
@@ -266,21 +269,21 @@ static bool has_standby(const struct policy_input *input)
 
 /* The primary's own faults count too: it may be acknowledging what no replica has. And the policy may promote
  * a member with a fault though another has none. */
-static struct outcome without_primary(const struct assessment *all)
+struct outcome assessment_without_primary(const struct assessment *all, node_set lost)
 {
     const struct policy_input *input = all->input;
 
     if (input->state->pause.id)
         return (struct outcome){"it restarts in place, or no node takes over until the pause ends", false};
-    if (all->mode->stops_without(input, node_set_of(input, all->primary)))
-        return (struct outcome){all->mode->stops_without(input, node_set_of(input, all->primary)), false};
-    if (all->successors == 0)
+    if (all->mode->stops_without(input, lost))
+        return (struct outcome){all->mode->stops_without(input, lost), false};
+    if (!(all->successors & ~lost))
         return (struct outcome){"no other node is fit to take over", false};
     if (policy_never_promoted_member(input))
         return (struct outcome){"the latest writes may be only on a node that is never promoted, which has "
                                 "yet to leave the sync set",
                                 false};
-    if (is_endangered(all, NULL))
+    if (all->endangers & (~lost | node_set_of(input, all->primary)))
         return (struct outcome){"a safe takeover is not assured", false};
     if (has_fault(all))
         return (struct outcome){"another node takes over, but a rebuild afterwards may fail", false};
@@ -294,7 +297,7 @@ static struct outcome without_sync_member(const struct assessment *all, const st
 {
     const struct sync_set *sync = &all->input->state->sync;
 
-    if (is_endangered(all, node))
+    if (all->endangers & ~node_set_of(all->input, node))
         return (struct outcome){"writes may hang", false};
     if (sync->count - 2 >= sync->acks)
         return (struct outcome){
@@ -313,7 +316,7 @@ static struct outcome outcome_without(const struct assessment *all, const struct
     if (!node->learner && !has_spare_vote(all))
         return (struct outcome){"no quorum: everything is fenced until a member is back", false};
     if (node == all->primary)
-        return without_primary(all);
+        return assessment_without_primary(all, node_set_of(all->input, node));
     if (cluster_sync_find(&all->input->state->sync, node->id))
         return without_sync_member(all, node);
     if (all->mode->stops_without(all->input, node_set_of(all->input, node)))
@@ -334,22 +337,34 @@ static void append_causes(const struct assessment *all, char *text, size_t size)
     }
 }
 
-static void describe_outage(const struct takeover_time *takeover, char *text, size_t size)
+void assessment_describe_outage(const struct assessment *all, node_set candidates, struct takeover_time *out,
+                                char *text, size_t size)
 {
-    append_on_one_line(text, size, "; writes stop for about %.*f s", takeover->ms < 9950,
-                       (double)takeover->ms / 1000);
-    if (takeover->why_uncertain[0])
-        append_on_one_line(text, size, " (uncertain: %s)", takeover->why_uncertain);
+    struct takeover_time takeover = {0};
+
+    if (candidates && !all->input->state->pause.id && !all->input->settings.kind->galera)
+        takeover_time_predict(all->input, candidates, all->asked_us, &takeover);
+    if (takeover.ms)
+        append_on_one_line(text, size, "; writes stop for about %.*f s", takeover.ms < 9950,
+                           (double)takeover.ms / 1000);
+    if (takeover.why_uncertain[0])
+        append_on_one_line(text, size, " (uncertain: %s)", takeover.why_uncertain);
+    if (out)
+        *out = takeover;
 }
 
 /* The causes are given once: in the line of the primary, or of this node while the primary is not heard. */
-static void describe_failures(const struct assessment *all, const struct takeover_time *takeover, char *text,
+static void describe_failures(const struct assessment *all, struct takeover_time *takeover, char *text,
                               size_t size)
 {
     const struct policy_input *input = all->input;
-    char causes[2048] = "";
+    const struct policy_node *neighbour = assessment_find_neighbour(all);
+    char causes[2048] = "", outage[640] = "";
 
     append_causes(all, causes, sizeof causes);
+    if (all->primary && all->successors && has_spare_vote(all))
+        assessment_describe_outage(all, all->successors | node_set_of(input, neighbour), takeover, outage,
+                                   sizeof outage);
     if (all->voters == 1) {
         append_on_one_line(
             text, size,
@@ -365,9 +380,11 @@ static void describe_failures(const struct assessment *all, const struct takeove
             continue;
         if (text[0] && strlen(text) + 1 < size)
             strcat(text, "\n");
-        append_on_one_line(text, size, "If %s fails: %s", node->name, outcome.then);
-        if (node == all->primary && takeover->ms)
-            describe_outage(takeover, text, size);
+        append_on_one_line(text, size, "If %s fails: ", node->name);
+        if (node == all->primary && outcome.harmless && neighbour)
+            append_on_one_line(text, size, "%s takes over in %s if it has every commit, or else ",
+                               neighbour->name, policy_site(input, neighbour)->name);
+        append_on_one_line(text, size, "%s%s", outcome.then, node == all->primary ? outage : "");
         append_on_one_line(
             text, size, "%s%s.", holds_readers(node) ? "; its readers are disconnected" : "",
             explained && (has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes : "");
@@ -375,7 +392,8 @@ static void describe_failures(const struct assessment *all, const struct takeove
 }
 
 /* Every outcome that is not harmless has one of these reasons. */
-static void describe_redundancy(const struct assessment *all, char *text, size_t size)
+static void describe_redundancy(const struct assessment *all, enum site_spread spread, char *text,
+                                size_t size)
 {
     char why[512];
 
@@ -393,13 +411,33 @@ static void describe_redundancy(const struct assessment *all, char *text, size_t
         append_on_one_line(text, size, "no node could take over from %s", all->primary->name);
     else if (all->mode->lacks_spare_vote && all->mode->lacks_spare_vote(all->input, why, sizeof why))
         append_on_one_line(text, size, "%s", why);
-    else if (has_fault(all) && !is_endangered(all, NULL))
+    else if (has_fault(all) && !all->endangers)
         append_on_one_line(text, size, "a rebuild after a failover may fail");
-    else if (!without_primary(all).harmless)
+    else if (!assessment_without_primary(all, node_set_of(all->input, all->primary)).harmless)
         append_on_one_line(text, size, "a safe takeover from %s is not assured", all->primary->name);
+    else if (spread == SPREAD_ONE_SITE)
+        append_on_one_line(text, size, "commits are in %s only: no other site holds every acknowledged write",
+                           policy_site(all->input, all->primary)->name);
     else
         return;
     append_causes(all, text, size);
+}
+
+static void assess_replica(struct assessment *all, unsigned i, const struct node_health *health)
+{
+    const struct policy_input *input = all->input;
+    const struct policy_node *node = &input->nodes[i];
+    const Mha__DbObservation *db = policy_fresh_db(input, node);
+
+    all->why_not[i] = why_no_successor(input, node, health);
+    all->successors |= (node_set)!all->why_not[i] << i;
+    if (!verdict_takes_part(input, node) || health_level_of(health->cause) > HEALTH_LEVEL_NOTE ||
+        !db->receiving || !db->applying || policy_separation(input, node) == SEPARATION_FAR)
+        return;
+    all->sound |= 1u << i;
+    if (input->state->sync.acks > 0 && !all->mode->in_sync(input, node) &&
+        !policy_never_promoted(input, node))
+        all->standbys |= 1u << i;
 }
 
 void verdict_make(const struct policy_input *input, const struct verdict_findings *findings,
@@ -407,37 +445,36 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
 {
     struct assessment all = {.mode = policy_mode(input),
                              .input = input,
-                             .primary = policy_find_node(input, input->state->primary.node)};
+                             .primary = policy_find_node(input, input->state->primary.node),
+                             .asked_us = asked_us};
 
     memset(out, 0, sizeof *out);
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
+        bool endangers = describe_fault(input, findings, node, all.fault[i], sizeof all.fault[i]);
+
         all.voters += !node->learner;
         all.heard += !node->learner && policy_node_reachable(input, node);
-        all.endangers[i] = describe_fault(input, findings, node, all.fault[i], sizeof all.fault[i]);
-        out->health[i] = judge_health(input, node, all.fault[i], all.endangers[i]);
-        if (node == all.primary && !all.endangers[i] &&
+        out->health[i] = judge_health(input, node, all.fault[i], endangers);
+        if (node == all.primary && !endangers &&
             (is_unsound(policy_fresh_db(input, node)) || policy_doubt(input, node))) {
             snprintf(all.fault[i], sizeof all.fault[i], "%s", out->health[i].text);
-            all.endangers[i] = true;
+            endangers = true;
         }
+        all.endangers |= (node_set)endangers << i;
+        all.readers |= (node_set)(holds_readers(node) && policy_node_reachable(input, node)) << i;
         add_broken_promises(input, findings, node, &out->health[i], out->promises_broken,
                             sizeof out->promises_broken);
-        if (node == all.primary || node->arbiter)
-            continue;
-        all.why_not[i] = why_no_successor(input, node, &out->health[i]);
-        all.successor[i] = !all.why_not[i];
-        all.successors += all.successor[i];
+        if (node != all.primary && !node->arbiter)
+            assess_replica(&all, i, &out->health[i]);
     }
     if (input->cannot_apply) {
         append_on_one_line(out->redundancy_lost, sizeof out->redundancy_lost,
                            "this node's view of the cluster is out of date: ask another node");
         return;
     }
-    out->successors = all.successors;
-    if (all.primary && all.successors && has_spare_vote(&all) && !input->state->pause.id &&
-        !input->settings.kind->galera)
-        takeover_time_predict(input, all.successor, asked_us, &out->takeover);
+    out->successors = node_set_count(all.successors);
     describe_failures(&all, &out->takeover, out->if_one_fails, sizeof out->if_one_fails);
-    describe_redundancy(&all, out->redundancy_lost, sizeof out->redundancy_lost);
+    assessment_forecast_sites(&all, out);
+    describe_redundancy(&all, out->spread, out->redundancy_lost, sizeof out->redundancy_lost);
 }

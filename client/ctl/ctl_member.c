@@ -9,12 +9,13 @@
 #include "client/setup/arbiter.h"
 #include "client/setup/host/files.h"
 #include "common/base/io.h"
+#include "common/status/node_site.h"
 
 #define NODES_NOTE "/run/mha4rdb/nodes" /* mha4rdb-nodes.path watches it */
 
 /* ---- list ---- */
 
-static void show_member(struct table *table, const Mha__NodeStatus *node)
+static void show_member(struct table *table, const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     table_add_row(table);
     table_set(table, 0, CTL_BOLD, "%s", node->name);
@@ -32,6 +33,7 @@ static void show_member(struct table *table, const Mha__NodeStatus *node)
               node->self        ? "this one"
               : node->reachable ? "heard"
                                 : "unreachable");
+    table_set_site(table, 6, status, node);
 }
 
 static void print_non_members(const struct ctl *ctl, const Mha__StatusReply *status)
@@ -50,12 +52,12 @@ static void print_non_members(const struct ctl *ctl, const Mha__StatusReply *sta
 
 void members_print(const struct ctl *ctl, const Mha__StatusReply *status)
 {
-    static const char *const headings[] = {"NAME", "IDENTITY", "KIND", "VOTES", "ADDRESS", "AGENT"};
+    static const char *const headings[] = {"NAME", "IDENTITY", "KIND", "VOTES", "ADDRESS", "AGENT", "SITE"};
     static struct table table;
 
-    table_start(&table, 6, headings);
+    table_start(&table, 6 + status_has_sites(status), headings);
     for (size_t i = 0; i < status->n_nodes; i++)
-        show_member(&table, status->nodes[i]);
+        show_member(&table, status, status->nodes[i]);
     table_print(&table, ctl);
     if (status->changing[0] || status->removed[0] || status->n_strangers > 0)
         fputc('\n', ctl->out);

@@ -11,6 +11,7 @@
 #include "common/status/galera.h"
 #include "common/status/jobs_verdict.h"
 #include "common/status/node_health.h"
+#include "common/status/node_site.h"
 #include "common/status/priority.h"
 #include "common/status/tries.h"
 
@@ -98,6 +99,9 @@ static void show_sync(struct table *facts, const Mha__StatusReply *status)
                     status_node_name(status, sync->members[i]->node));
     if (sync->acks == 0)
         table_set(facts, 1, CTL_YELLOW, "{%s}, 0 acknowledgements: each commit is on one node only", names);
+    else if (status->verdict && status->verdict->in_one_site)
+        table_set(facts, 1, CTL_YELLOW, "{%s}, %u acknowledgement%s per commit: it may be in one site only",
+                  names, sync->acks, sync->acks == 1 ? "" : "s");
     else
         table_set(facts, 1, CTL_PLAIN, "{%s}, %u acknowledgement%s per commit", names, sync->acks,
                   sync->acks == 1 ? "" : "s");
@@ -124,7 +128,7 @@ static void show_standing_by(struct table *facts, const Mha__StatusReply *status
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
-        if (node->database && node->database->standing_by && !node->in_sync)
+        if (node->database && node->database->standing_by && !node->in_sync && !node_is_far(status, node))
             text_append(names, sizeof names, "%s%s", names[0] ? ", " : "", node->name);
     }
     if (names[0] == '\0')
@@ -132,6 +136,19 @@ static void show_standing_by(struct table *facts, const Mha__StatusReply *status
     add_heading(facts, "standing by");
     table_set(facts, 1, CTL_PLAIN,
               "%s: replicates, but commits do not wait for it, so it may lack the latest", names);
+}
+
+static void show_far_sites(struct table *facts, const Mha__Verdict *verdict)
+{
+    for (size_t i = 0; verdict && i < verdict->n_sites; i++) {
+        const Mha__SiteVerdict *site = verdict->sites[i];
+        if (!site->lacks[0])
+            continue;
+        add_heading(facts, "distant");
+        table_set(facts, 1,
+                  site->lag_is_known && site->lag_ms + site->unseen_ms < 10000 ? CTL_PLAIN : CTL_YELLOW,
+                  "%s %s", site->name, site->lacks);
+    }
 }
 
 static void show_priorities(struct table *facts, const Mha__StatusReply *status)
@@ -416,7 +433,9 @@ static void show_node(struct table *nodes, const Mha__StatusReply *status, const
     const char *position = "";
     char shown[POSITION_WIDTH];
     unsigned column = 4;
-    bool synced = !is_data(node) || !databases_known || node->in_sync;
+    bool synced =
+        !is_data(node) || !databases_known || node->in_sync || node_is_far(status, node) ||
+        (status->verdict && status->verdict->in_two_sites && node->database && node->database->standing_by);
 
     if (node->database)
         position = node->database->received[0] ? node->database->received : node->database->executed;
@@ -437,7 +456,8 @@ static void show_node(struct table *nodes, const Mha__StatusReply *status, const
         table_set(nodes, column++, CTL_PLAIN, "%s", shown);
     }
     show_agent(nodes, column++, node);
-    show_health(nodes, column, node);
+    show_health(nodes, column++, node);
+    table_set_site(nodes, column, status, node);
 }
 
 static void print_lines(const struct ctl *ctl, const char *text)
@@ -452,9 +472,10 @@ static void print_lines(const struct ctl *ctl, const char *text)
 
 void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
 {
-    static const char *const node_headings[] = {"NAME", "KIND",     "ROLE",  "IN SYNC",
-                                                "LAG",  "POSITION", "AGENT", "HEALTH"};
-    static const char *const queue_headings[] = {"NAME", "KIND", "ROLE", "IN SYNC", "AGENT", "HEALTH"};
+    static const char *const node_headings[] = {"NAME",     "KIND",  "ROLE",   "IN SYNC", "LAG",
+                                                "POSITION", "AGENT", "HEALTH", "SITE"};
+    static const char *const queue_headings[] = {"NAME",  "KIND",   "ROLE", "IN SYNC",
+                                                 "AGENT", "HEALTH", "SITE"};
     /* Two tables in turn in the same memory; they are too large for the stack's taste. */
     static struct table table;
     char title[TABLE_CELL_BYTES];
@@ -474,6 +495,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
         else if (!status->no_database)
             show_sync(&table, status);
         show_standing_by(&table, status);
+        show_far_sites(&table, status->verdict);
         show_priorities(&table, status);
         show_durability(&table, status);
     }
@@ -492,7 +514,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
 
     if (status->n_nodes > 0) {
         fputc('\n', ctl->out);
-        table_start(&table, status->no_database ? 6 : 8,
+        table_start(&table, (status->no_database ? 6 : 8) + status_has_sites(status),
                     status->no_database ? queue_headings : node_headings);
         for (size_t i = 0; i < status->n_nodes; i++)
             show_node(&table, status, status->nodes[i]);

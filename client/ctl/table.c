@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/text.h"
+#include "common/status/node_site.h"
 
 void table_start(struct table *table, unsigned columns, const char *const *headings)
 {
@@ -42,6 +43,16 @@ static size_t width_of(const char *cell)
     for (; *cell; cell++)
         width += ((unsigned char)*cell & 0xc0) != 0x80;
     return width;
+}
+
+void table_set_site(struct table *table, unsigned column, const Mha__StatusReply *status,
+                    const Mha__NodeStatus *node)
+{
+    struct site site = node_site(status, node);
+
+    if (status_has_sites(status))
+        table_set(table, column, site.name[0] ? CTL_PLAIN : CTL_YELLOW, "%s%s",
+                  site.name[0] ? site.name : "-", site.distant ? " (distant)" : "");
 }
 
 void table_print(const struct table *table, const struct ctl *ctl)

@@ -24,6 +24,9 @@ void table_add_row(struct table *table);
  * socket. */
 void table_set(struct table *table, unsigned column, enum ctl_colour colour, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+/* The last column of a table of members; nothing in a cluster without sites. */
+void table_set_site(struct table *table, unsigned column, const Mha__StatusReply *status,
+                    const Mha__NodeStatus *node);
 void table_print(const struct table *table, const struct ctl *ctl);
 
 #endif

@@ -49,6 +49,11 @@
     FINDING(DISK, "disk", "disk", WARNING) \
     FINDING(HOOKS_DOWN, "hooks-down", "hooks", WARNING) \
     FINDING(SERVICE_MISSING, "service-missing", NULL, VARIES) \
+    /* sites */ \
+    FINDING(SITE_LAYOUT, "site-layout", "sites", WARNING) \
+    FINDING(SITE_MISSING, "site-missing", "site", WARNING) \
+    FINDING(SITE_DIFFERS, "site-differs", "distant", WARNING) \
+    FINDING(TIMEOUT_SHORT, "timeout-short", "election_ms", WARNING) \
     /* backups: common/status/backup.c */ \
     FINDING(BACKUP_MISSING, "backup-missing", "backups", WARNING) \
     FINDING(BACKUP_SILENT, "backup-silent", "backups", WARNING) \

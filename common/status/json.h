@@ -22,6 +22,9 @@ json_t *setting_value_json(const char *value); /* a number where it is one */
 json_t *finding_to_json(const Mha__Finding *finding);
 json_t *check_to_json(const Mha__ControlReply *reply);
 bool check_is_fatal(const Mha__ControlReply *reply);
+/* In a cluster without sites these two add nothing. */
+void site_add_to_json(const Mha__StatusReply *status, const Mha__NodeStatus *node, json_t *object);
+void sites_add_to_json(const Mha__StatusReply *status, json_t *object);
 json_t *text_to_json(const char *text); /* a string of any bytes */
 
 static inline json_t *text_or_null(const char *text)

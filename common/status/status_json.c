@@ -215,6 +215,7 @@ static json_t *nodes_to_json(const Mha__StatusReply *status)
         bool known = node->kind == MHA__MEMBER_KIND__MEMBER_DATA && !status_is_arbiters(status);
 
         json_object_set_new(json, "priority", known ? number_json(node_priority(status, node)) : json_null());
+        site_add_to_json(status, node, json);
         if (node_galera(node))
             json_object_set_new(json, "galera", galera_to_json(node_galera(node)));
         json_array_append_new(array, json);
@@ -249,6 +250,7 @@ json_t *members_to_json(const Mha__StatusReply *status)
                                         "id", identity_json(node->id), "kind", status_kind_name(node->kind),
                                         "voter", node->voter, "address", text_or_null(node->address), "self",
                                         node->self, "reachable", node->self || node->reachable));
+        site_add_to_json(status, node, json_array_get(array, i));
     }
     return json_pack("{s:o s:o s:o s:o}", "members", array, "strangers", non_members_to_json(status),
                      "changing", text_or_null(status->changing), "removed", text_or_null(status->removed));
@@ -469,6 +471,7 @@ json_t *status_to_json(const Mha__StatusReply *status)
     json_object_set_new(json, "takeover_doubt",
                         text_or_null(status->verdict ? status->verdict->takeover_doubt : ""));
     json_object_set_new(json, "tries", tries_to_json(status));
+    sites_add_to_json(status, json);
     if (jobs_promise_is_broken(status)) /* also on another host, of which the summary knows nothing */
         json_object_set_new(json_object_get(json, "jobs"), "ok", json_false());
     if (status->no_database)

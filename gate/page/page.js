@@ -264,15 +264,45 @@ function buildMember(member) {
   return row;
 }
 
+// The first member of each site stands below its name.
+function buildRows(member) {
+  const rows = new DocumentFragment();
+  if (member.heading) {
+    const cell = make("th", "", member.heading), row = make("tr", "site", cell);
+    cell.colSpan = 6;
+    cell.setAttribute("role", "rowheader");
+    row.setAttribute("role", "row");
+    rows.append(row);
+  }
+  rows.append(buildMember(member));
+  return rows;
+}
+
+function headingOf(node) {
+  return node.site ? node.site + (node.distant ? " (distant)" : "") : "No site";
+}
+
+function showFarSites(status) {
+  const lines = (status.sites || []).filter((site) => site.lag).map((site) => site.name + " " + site.lag.summary + ".");
+  at("far").hidden = lines.length === 0;
+  put(at("far"), lines.join(" "));
+}
+
 function showMembers(status) {
   const primary = status.primary && status.primary.node;
   const rank = (node) => node.name === primary ? 0 : node.kind === "arbiter" ? 2 : 1;
-  const nodes = status.nodes.slice().sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+  const ranked = status.nodes.slice().sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
+  const sites = [...new Set(ranked.map((node) => node.site))];
+  const nodes = sites.flatMap((site) => ranked.filter((node) => node.site === site));
   const members = nodes.map((node) => memberOf(status, node));
-  fill(at("members"), members.map((member) => Object.assign({}, member, {figures: null})), buildMember);
+  nodes.forEach((node, i) => {
+    if (status.sites && (i === 0 || nodes[i - 1].site !== node.site))
+      members[i].heading = headingOf(node);
+  });
+  fill(at("members"), members.map((member) => Object.assign({}, member, {figures: null})), buildRows);
   members.forEach((member, i) => { // these change all the time
     for (const key of ["lag", "since"]) {
-      const text = at("members").children[i].querySelector("." + key);
+      const text = at("members").querySelectorAll("." + key)[i];
       put(text, member.figures[key]);
       text.parentNode.classList.toggle("none", member.figures[key] === "–");
     }
@@ -446,8 +476,10 @@ function show(status) {
   put(at("cluster"), status.cluster);
   put(at("asked"), "as " + status.self + " sees it");
   showPause(status);
+  put(at("next-title"), status.sites ? "If one more member or a site fails" : "If one more member fails");
   fill(at("next"), status.if_one_fails.length ? status.if_one_fails : ["Not known while clients cannot write."], (text) => make("li", "", text));
   showMembers(status);
+  showFarSites(status);
   showTries(status.tries);
   showBackups(status.backup);
   showJobs(status.jobs);

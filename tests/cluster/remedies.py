@@ -347,6 +347,8 @@ ELSEWHERE.update({name: "db/test_check_postgresql.py::test_" + test for name, te
     "guard-missing": "the_guard", "commits-lowered": "what_is_in_a_primary", "tables-unlogged": "what_is_in_a_primary",
     "publication-of-all": "what_is_in_a_primary", "functions-public": "each_right", "logical-slot": "a_logical_slot",
     "false-standby": "a_stranger_under_a_nodes_name", "backup-runs": "what_is_in_the_way_of_a_source"}.items()})
+ELSEWHERE.update(dict.fromkeys(("site-layout", "site-missing", "site-differs", "timeout-short"),
+                               "cluster/test_site_status.py::test_the_findings_and_their_remedies_on_mariadb"))
 ELSEWHERE["pooler"] = "cluster/test_pgbouncer.py::test_check_names_a_pooler_that_cannot_be_paused"
 ELSEWHERE["need-unmet"] = "cluster/test_takeover.py::test_what_a_postgresql_standby_needs"
 ELSEWHERE["cannot-take-over"] = "cluster/test_takeover.py::test_a_command_that_could_not_be_run"

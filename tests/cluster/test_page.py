@@ -12,6 +12,7 @@ import pytest
 from bed import wire
 from bed.browser import Browser, program
 from bed.host import wait_for
+from bed.sites import layout
 from steps import kill_database
 from test_gate import PORT, answer, cluster_with_gates, code, dial
 from test_history import begin
@@ -235,3 +236,17 @@ def test_a_browser_shows_what_happens(make_cluster, browser):
     assert screen.text("#members").count("read-write") == 1 and "unreachable" in screen.text("#members")
     old.power_on()
     assert cluster.judge() == []
+
+
+@pytest.mark.full
+def test_a_browser_groups_the_members_by_site(make_cluster, browser):
+    cluster = cluster_with_gates(make_cluster, delay_ms=0, **layout(east="db1 db3 arb", west="db2", distant="west"))
+    cluster.begin(writer=False)
+    primary = cluster.primary()
+    neighbour = next(node for node in primary.site.data if node is not primary)
+    screen = browser(cluster.client)
+    screen.open("http://%s:%d/ui" % (primary.host.address, PORT))
+    wait_for("it shows what the distant site lacks", lambda: (screen.text("#far") or "").startswith("west lacks "), 30)
+    assert screen.value("[...document.querySelectorAll('#members th')].map((cell) => cell.firstChild.textContent)") == [
+        "east", primary.name, neighbour.name, "arb", "west (distant)", "db2"]
+    assert "If west fails: nothing changes for clients." in screen.text("#next") and not screen.errors

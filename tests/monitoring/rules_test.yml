@@ -77,6 +77,31 @@ tests:
     eval_time: 4m
     exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbTakeoverSlow",alertstate="firing",scope="shop",severity="warning"}', value: 1}]
 
+- name: commits in one site, if that lasts, whatever a host that is cut off remembers
+  interval: 1m
+  input_series:
+  - {series: 'mha4rdb_primary{scope="shop",name="db1"}', values: '1x20'}
+  - {series: 'mha4rdb_commits_in_two_sites{scope="shop",name="db1"}', values: '1 0 1 1 0x10'}
+  - {series: 'mha4rdb_commits_in_two_sites{scope="shop",name="db3"}', values: '1x20'}
+  - {series: 'mha4rdb_site_survivable{scope="shop",name="db1",site="east"}', values: '0x20'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 7m
+    exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbOneSiteOnly",alertstate="firing",scope="shop",severity="warning"}', value: 1}]
+
+- name: a distant site that stays behind, as the primary sees it
+  interval: 1m
+  input_series:
+  - {series: 'mha4rdb_primary{scope="shop",name="db1"}', values: '1x20'}
+  - {series: 'mha4rdb_distant_lag_seconds{scope="shop",name="db1",site="north"}', values: '0.2 90 0.2 0.2 70+60x10'}
+  - {series: 'mha4rdb_distant_lag_seconds{scope="shop",name="db2",site="north"}', values: '500x20'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 7m
+    exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbDistantSiteLags",alertstate="firing",scope="shop",severity="warning",site="north"}', value: 1}]
+
 - name: a doubt about that prediction, if it lasts
   interval: 1m
   input_series:

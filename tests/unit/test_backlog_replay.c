@@ -77,7 +77,7 @@ static uint64_t predicted_outage_ms(const struct replay *replay)
 
     db.drained = replay->probed.drained;
     db.drain_ms = replay->backlog.drain_ms;
-    takeover_time_predict(&input, &(bool){true}, 0, &predicted);
+    takeover_time_predict(&input, 1, 0, &predicted);
     return predicted.ms;
 }
 

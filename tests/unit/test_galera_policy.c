@@ -1,8 +1,9 @@
 /* Galera's policy, one decision at a time. Whole runs are in tests/sim/test_galera_random.c. */
 #include "agent/cluster/mode.h"
 #include "agent/cluster/restore.h"
+#include "agent/cluster/verdict.h"
 #include "agent/galera/galera.h"
-#include "tests/unit/policy_fixture.h"
+#include "tests/unit/site_fixture.h"
 
 #define OURS "ours"
 #define VIEW_SEQNO 10u
@@ -931,6 +932,33 @@ static void test_donor_of_the_only_copy(void)
     CU_ASSERT(w.out.end_lease);
 }
 
+static void test_the_loss_of_a_site(void)
+{
+    static struct verdict verdict;
+
+    a_serves("abc");
+    w.input.settings.has_vip = false;
+    w.report[B].vip = NULL;
+    for (unsigned id = A; id <= C; id++)
+        w.db[id].receiving = w.db[id].applying = true;
+    servers[A].cluster_size = 3;
+    place_nodes("ewn");
+    verdict_make(&w.input, NULL, 0, &verdict);
+    CU_ASSERT(verdict.spread == SPREAD_TWO_SITES && !verdict.redundancy_lost[0]);
+    CU_ASSERT(strstr(verdict.if_one_fails,
+                     "If east fails: b or c takes over once Galera has evicted it, nothing is lost.\n"
+                     "If west fails: writes wait until Galera has evicted it, then continue.\n") != NULL);
+    /* The agents would keep their quorum. */
+    servers[A].cluster_size = 2;
+    saw_view(A, VIEW_SEQNO, "ab");
+    waits_at(C, OURS, SEQNO);
+    verdict_make(&w.input, NULL, 0, &verdict);
+    CU_ASSERT(strstr(verdict.if_one_fails, "If west fails: Galera loses its majority") != NULL);
+    place_nodes("eew");
+    verdict_make(&w.input, NULL, 0, &verdict);
+    CU_ASSERT(verdict.spread == SPREAD_ONE_SITE && strstr(verdict.if_one_fails, "may be in no other site"));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -990,6 +1018,7 @@ int main(void)
          test_fork_ends_before_its_rebuild},
         {"a view made by hand does not count without a leader", test_split_without_a_leader},
         {"a split node neither blocks a bootstrap nor is chosen", test_split_and_bootstrap},
+        {"the loss of a site", test_the_loss_of_a_site},
         {"a lone donor is not killed as hung", test_donor_of_the_only_copy},
     };
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/api/tries/addresses.h"
+#include "agent/cluster/site_vip.h"
 #include "agent/cluster/vip.h"
 #include "agent/vip/bgp.h"
 
@@ -31,7 +32,7 @@ void address_check_start(struct address_check *check, struct agent *agent)
         const struct policy_node *server = server_at(agent, i);
         Mha__DbVisit knock = MHA__DB_VISIT__INIT;
 
-        if (!server)
+        if (!server || policy_vips_are_apart(&agent->step.input, agent->step.input.self, server))
             continue;
         knock.address = (char *)address_at(agent, i);
         knock.port = check->ports[i] = server->report->database_port;

@@ -252,6 +252,9 @@ static void compare_gathered_facts(const struct gathering *gathering, struct fin
                                          .reply = part->reply,
                                          .trouble = part->trouble,
                                          .other_key = part->other_key,
+                                         .never_promoted =
+                                             cluster_priority_of(&agent->state, part->name) == PRIORITY_NEVER,
+                                         .site = *placements_find(&agent->state.placements, part->name),
                                          .two_keys = has_two_keys(agent, part->name),
                                          .asked_us = part->asked_us,
                                          .answered_us = part->answered_us};

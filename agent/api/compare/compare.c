@@ -183,21 +183,35 @@ static bool wins_tie(const struct compare_input *input, const struct setting *ro
     return row->flags & SETTING_DEFAULT_IS_SAFER ? is_default : !is_default;
 }
 
-/* The value that most nodes have. */
+static bool is_per_site(const struct setting *row)
+{
+    return strcmp(row->key, "vip") == 0;
+}
+
+/* NULL also for a node that need not agree with `peer`. */
+static const Mha__CheckFacts *facts_to_compare(const struct compare_input *input, const struct setting *row,
+                                               const struct compare_node *node,
+                                               const struct compare_node *peer)
+{
+    return !is_per_site(row) || must_share_vips(input, node, peer) ? facts_of(node) : NULL;
+}
+
+/* The value that most of the nodes have that must agree with `peer`. */
 static const struct compare_node *find_usual_value(const struct compare_input *input,
-                                                   const struct setting *row, char value[VALUE_BYTES])
+                                                   const struct setting *row, const struct compare_node *peer,
+                                                   char value[VALUE_BYTES])
 {
     const struct compare_node *best = NULL;
     unsigned most = 0;
     char mine[VALUE_BYTES], other[VALUE_BYTES];
 
     for (unsigned i = 0; i < input->count; i++) {
-        const Mha__CheckFacts *facts = facts_of(&input->nodes[i]);
+        const Mha__CheckFacts *facts = facts_to_compare(input, row, &input->nodes[i], peer);
         unsigned same = 0;
         if (!facts || !text_find_value(facts->settings, row->key, '=', mine, VALUE_BYTES))
             continue;
         for (unsigned k = 0; k < input->count; k++) {
-            const Mha__CheckFacts *theirs = facts_of(&input->nodes[k]);
+            const Mha__CheckFacts *theirs = facts_to_compare(input, row, &input->nodes[k], peer);
             same += theirs && text_find_value(theirs->settings, row->key, '=', other, VALUE_BYTES) &&
                     strcmp(mine, other) == 0;
         }
@@ -215,14 +229,16 @@ static void compare_setting(const struct compare_input *input, const struct sett
 {
     const struct setting *row = entry->row;
     char expected[VALUE_BYTES] = "", value[VALUE_BYTES], remedy[REMEDY_BYTES * 2];
-    const struct compare_node *right = find_usual_value(input, row, expected);
+    const struct compare_node *right = NULL;
 
-    for (unsigned i = 0; right && i < input->count; i++) {
+    for (unsigned i = 0; i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
         const Mha__CheckFacts *facts = facts_of(node);
         const char *program = node->arbiter ? "arbiter" : "agent";
         const char *group = node->arbiter ? "clusters" : entry->group;
-        if (!facts || !text_find_value(facts->settings, row->key, '=', value, VALUE_BYTES) ||
+        if (i == 0 || is_per_site(row))
+            right = find_usual_value(input, row, node, expected);
+        if (!right || !facts || !text_find_value(facts->settings, row->key, '=', value, VALUE_BYTES) ||
             strcmp(value, expected) == 0)
             continue;
         /* it is right for the server that is there, which is the wrong one: compare_servers */
@@ -411,4 +427,5 @@ void compare_nodes(const struct compare_input *input, struct findings *out)
     compare_clocks(input, out);
     check_disks(input, out);
     compare_vip(input, out);
+    compare_sites(input, out);
 }

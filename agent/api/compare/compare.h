@@ -8,6 +8,7 @@
 
 #include <stdint.h>
 
+#include "common/base/site.h"
 #include "common/status/finding.h"
 #include "control.pb-c.h"
 
@@ -22,6 +23,8 @@ struct compare_node {
     bool only_calls;                /* it connects to the node that was asked, which cannot connect to it */
     bool only_answers;              /* the other way round */
     bool voter;
+    bool never_promoted;
+    struct site site; /* as committed */
     const char *address;
     bool two_keys; /* it has a next key beside the one in force (common/net/keyring.h) */
     bool full_key; /* it has the cluster's key, and no arbiter's */

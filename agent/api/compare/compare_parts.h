@@ -24,9 +24,20 @@ static inline const struct compare_node *node_named(const struct compare_input *
     return NULL;
 }
 
+/* Each site may have its own virtual IPs. A node without a site must have the primary's. */
+static inline bool must_share_vips(const struct compare_input *input, const struct compare_node *one,
+                                   const struct compare_node *other)
+{
+    const struct compare_node *primary = node_named(input, input->primary);
+
+    return strcmp((one->site.name[0] || !primary ? one : primary)->site.name,
+                  (other->site.name[0] || !primary ? other : primary)->site.name) == 0;
+}
+
 void compare_members(const struct compare_input *input, struct findings *out);
 void compare_hosts(const struct compare_input *input, struct findings *out);
 void compare_needs(const struct compare_input *input, struct findings *out);
+void compare_sites(const struct compare_input *input, struct findings *out);
 void compare_vip(const struct compare_input *input, struct findings *out);
 
 #endif

@@ -29,6 +29,16 @@ static bool has_vip(const struct compare_node *node)
     return facts && facts->vip_found_on[0] && !(vip && vip->trouble[0]);
 }
 
+/* The one that it is to take. */
+static const char *address_of(const struct compare_input *input, const struct compare_node *node)
+{
+    const struct compare_node *primary = node_named(input, input->primary);
+    const Mha__VipState *own = facts_of(node)->vip_state;
+
+    return own && own->address[0] && primary && !must_share_vips(input, node, primary) ? own->address
+                                                                                       : input->vip;
+}
+
 static void check_vipd(const struct compare_input *input, const struct compare_node *node,
                        const Mha__CheckFacts *facts, struct findings *out)
 {
@@ -58,37 +68,31 @@ static void check_vipd(const struct compare_input *input, const struct compare_n
                     FOUND(vip->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE, .node = node->name,
                           .fatal = true),
                     vip->conflict ? "remove the virtual IP from the host that responds to it" : remedy,
-                    "%s: %s", input->vip, vip->trouble);
+                    "%s: %s", address_of(input, node), vip->trouble);
     }
 }
 
+static uint32_t prefix_of(const struct compare_node *node)
+{
+    return node && facts_of(node) && facts_of(node)->vip_state ? facts_of(node)->vip_state->prefix_length : 0;
+}
+
 /* Against the primary's, whose vipd had better not be restarted. */
-static void compare_prefixes(const struct compare_input *input, struct findings *out)
+static void compare_prefix(const struct compare_input *input, const struct compare_node *node,
+                           struct findings *out)
 {
     const struct compare_node *first = node_named(input, input->primary);
-    uint32_t prefix = 0;
     char remedy[REMEDY_BYTES];
 
-    if (first && facts_of(first) && facts_of(first)->vip_state)
-        prefix = facts_of(first)->vip_state->prefix_length;
-
-    for (unsigned i = 0; i < input->count; i++) {
-        const struct compare_node *node = &input->nodes[i];
-        const Mha__CheckFacts *facts = facts_of(node);
-        if (!facts || !facts->vip_state || !facts->vip_state->prefix_length)
-            continue;
-        if (!prefix) {
-            first = node;
-            prefix = facts->vip_state->prefix_length;
-        } else if (facts->vip_state->prefix_length != prefix) {
-            snprintf(remedy, sizeof remedy,
-                     "in vipd.conf: address = \"%s/%u\"   (and systemctl restart mha4rdb-vipd)", input->vip,
-                     prefix);
-            finding_add(out, FOUND(FINDING_VIP_PREFIX, .node = node->name), remedy,
-                        "its prefix length is %u, and %u on %s", facts->vip_state->prefix_length, prefix,
-                        first->name);
-        }
-    }
+    for (unsigned i = 0; !prefix_of(first) || !must_share_vips(input, first, node); i++)
+        first = &input->nodes[i];
+    if (prefix_of(node) == prefix_of(first))
+        return;
+    snprintf(remedy, sizeof remedy,
+             "in vipd.conf: address = \"%s/%u\"   (and systemctl restart mha4rdb-vipd)",
+             address_of(input, first), prefix_of(first));
+    finding_add(out, FOUND(FINDING_VIP_PREFIX, .node = node->name), remedy,
+                "its prefix length is %u, and %u on %s", prefix_of(node), prefix_of(first), first->name);
 }
 
 /* `holder`: the other one that has it, and is to keep it; NULL: the primary lacks it. Nodes answer at
@@ -104,13 +108,13 @@ static void report_wrong_holder(const struct compare_input *input, const struct 
         snprintf(remedy, sizeof remedy,
                  "ip address del %s/%u dev %s   (first stop whatever adds it, such as keepalived; if it is "
                  "this host's own address, give the cluster a free one instead)",
-                 input->vip, facts->vip_found_prefix_length, facts->vip_found_on);
-    if (holder)
+                 address_of(input, node), facts->vip_found_prefix_length, facts->vip_found_on);
+    if (holder && strcmp(address_of(input, node), address_of(input, holder)) == 0)
         finding_add(out, FOUND(FINDING_VIP_TWICE, .node = node->name), remedy, "%s is on this host and on %s",
-                    input->vip, holder->name);
+                    address_of(input, node), holder->name);
     else
         finding_add(out, FOUND(FINDING_VIP_ASTRAY, .node = node->name), remedy,
-                    "%s is here, and the primary is %s", input->vip, input->primary);
+                    "%s is here, and the primary is %s", address_of(input, node), input->primary);
 }
 
 static void compare_holders(const struct compare_input *input, struct findings *out)
@@ -169,6 +173,8 @@ void compare_vip(const struct compare_input *input, struct findings *out)
                         "port %u at %s cannot be reached from here: %s", input->port, input->vip,
                         facts->vip_unreachable);
     }
-    compare_prefixes(input, out);
+    for (unsigned i = 0; i < input->count; i++)
+        if (prefix_of(&input->nodes[i]))
+            compare_prefix(input, &input->nodes[i], out);
     compare_holders(input, out);
 }

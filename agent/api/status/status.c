@@ -29,6 +29,7 @@ struct status_storage {
     char upgrade[512];
     struct verdict verdict;
     Mha__Verdict verdict_message;
+    Mha__SiteVerdict sites[POLICY_NODES_MAX], *site_pointers[POLICY_NODES_MAX];
     Mha__Finding *findings[LASTING_MAX]; /* those of one node stand together */
     Mha__BackupState backups[POLICY_NODES_MAX], second_backups[POLICY_NODES_MAX];
     struct doubt_words doubt_words[POLICY_NODES_MAX];
@@ -73,6 +74,30 @@ static void fill_node(const struct policy_input *input, const struct policy_node
         out->failing = report->failing;
 }
 
+static void fill_sites(struct status_storage *storage)
+{
+    Mha__Verdict *message = &storage->verdict_message;
+
+    message->in_two_sites = storage->verdict.spread == SPREAD_TWO_SITES;
+    message->in_one_site = storage->verdict.spread == SPREAD_ONE_SITE;
+    message->sites = storage->site_pointers;
+    message->n_sites = storage->verdict.site_count;
+    for (size_t i = 0; i < message->n_sites; i++) {
+        struct site_verdict *site = &storage->verdict.sites[i];
+        Mha__SiteVerdict *out = message->sites[i] = &storage->sites[i];
+
+        mha__site_verdict__init(out);
+        out->name = (char *)site->name;
+        out->survivable = site->survivable;
+        out->lacks = site->lag_text;
+        out->lag_is_known = site->lag.bound == FAR_LOSS_AT_MOST;
+        out->lag_ms = site->lag.lag_us / 1000;
+        out->unseen_ms = site->lag.unseen_us / 1000;
+        out->missing_transactions = site->lag.transactions;
+        out->missing_bytes = site->lag.bytes;
+    }
+}
+
 static void fill_verdict(const struct agent *agent, const struct policy_input *input, uint64_t asked_us,
                          struct status_storage *storage)
 {
@@ -85,6 +110,7 @@ static void fill_verdict(const struct agent *agent, const struct policy_input *i
     storage->verdict_message.takeover_doubt = storage->verdict.takeover.why_uncertain;
     storage->verdict_message.redundancy_lost = storage->verdict.redundancy_lost;
     storage->verdict_message.promises_broken = storage->verdict.promises_broken;
+    fill_sites(storage);
     storage->reply.verdict = &storage->verdict_message;
     storage->reply.if_one_fails = storage->verdict.if_one_fails;
     for (unsigned i = 0; i < input->node_count; i++) {
@@ -187,7 +213,7 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
 {
     struct status_storage *storage = calloc(1, sizeof *storage);
     const struct policy_input *input = &agent->step.input;
-    struct policy_input with_jobs;
+    struct policy_input for_status;
     unsigned reachable = 0, voters = 0;
 
     if (!storage)
@@ -229,14 +255,15 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
     }
     storage->reply.has_quorum = reachable > voters / 2;
     fill_host(agent, &storage->reply);
-    with_jobs = *input;
-    with_jobs.jobs = storage->reply.jobs;
-    fill_verdict(agent, &with_jobs, asked_us, storage);
+    for_status = *input;
+    for_status.jobs = storage->reply.jobs;
+    for_status.far_lag = &agent->far_lag;
+    fill_verdict(agent, &for_status, asked_us, storage);
     fill_doubts(input, storage);
     fill_tries(agent, storage);
     fill_members(agent, storage);
     fill_backups(agent, storage);
-    policy_mode(input)->summary(&with_jobs, storage->summary, sizeof storage->summary);
+    policy_mode(input)->summary(&for_status, storage->summary, sizeof storage->summary);
     correct_summary(storage);
     if (group_is_unreachable(agent->group, storage->summary, sizeof storage->summary) ||
         group_removed(agent->group)[0])

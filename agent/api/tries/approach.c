@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "agent/cluster/site_vip.h"
 #include "common/base/ip_address.h"
 
 #define FAILURES_MAX 2
@@ -38,7 +39,8 @@ static const struct policy_node *next_witness(struct approach *approach, const s
     for (; approach->passed < input->node_count && approach->failures < FAILURES_MAX;
          approach->passed++, approach->turn++) {
         const struct policy_node *node = &input->nodes[approach->turn % input->node_count];
-        if (node->id != approach->holder && can_visit(input, node))
+        if (node->id != approach->holder && can_visit(input, node) &&
+            !policy_vips_are_apart(input, node, holder_of(approach, input)))
             return node;
     }
     return NULL;

@@ -2,7 +2,8 @@
  *
  * Another member makes the visit, since a host reaches its own addresses whatever the network does. One that fails
  * may itself be at fault, so a second is asked, if there is one. The server's own member is asked if no other can
- * be, or if the other could only see that the port answers. */
+ * be, or if the other could only see that the port answers.
+ * A member in a site with addresses of its own is never asked. */
 #ifndef MHA_API_TRIES_APPROACH_H
 #define MHA_API_TRIES_APPROACH_H
 
