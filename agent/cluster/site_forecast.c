@@ -229,7 +229,8 @@ static void append_far_sites(const struct verdict *verdict, char *text, size_t s
     for (const struct site_verdict *site = verdict->sites; site < verdict->sites + verdict->site_count;
          site++)
         if (site->lag_text[0])
-            text_append(text, size, "; %s %s", site->name, site->lag_text);
+            text_append(text, size, "; %s %s; to let it take over, run there: mhactl failover --to-site %s",
+                        site->name, site->lag_text, site->name);
 }
 
 static void describe_site(const struct assessment *all, struct site_verdict *site, struct verdict *out)
