@@ -75,7 +75,8 @@ def test_the_findings_and_their_remedies_on_mariadb(make_cluster):
     asked, arbiter = cluster["db1"], cluster["arb"]
 
     def wait_found(*names):
-        return wait_for("the check finds %s" % (names,), lambda: [found for found in [site_findings(cluster, asked)] if set(found) == set(names)], 60)[0]
+        return wait_for("the check finds %s" % (names,),
+                        lambda: [found for found in [site_findings(cluster, asked)] if set(found) == set(names)], 60)[0]
     found = wait_found("site-layout", "timeout-short")
     assert "east has 2 of the 3 votes" in found["site-layout"]["problem"]
     assert 110 <= int(re.search(r"of (\d+) ms each", found["timeout-short"]["problem"])[1]) < 130
@@ -86,7 +87,8 @@ def test_the_findings_and_their_remedies_on_mariadb(make_cluster):
         restart(node)
     wait_found("site-layout")
     before = 'site = "east";'
-    for line, names in (('site = "east"; distant = true;', ("site-differs", "site-layout")), ('site = "";', ("site-missing",)), ('site = "north";', ())):
+    for line, names in (('site = "east"; distant = true;', ("site-differs", "site-layout")),
+                        ('site = "";', ("site-missing",)), ('site = "north";', ())):
         rewrite(arbiter, before, line, file_of(arbiter))
         restart(arbiter)
         wait_found(*names)
