@@ -12,6 +12,8 @@
 struct placement {
     char name[64]; /* the node's */
     struct site site;
+    /* The site's, for Galera's segment. placements_set chooses it, and it stays while the site has a node. */
+    uint8_t number;
 };
 
 struct placements {
@@ -21,6 +23,8 @@ struct placements {
 
 /* Never NULL. */
 const struct site *placements_find(const struct placements *placements, const char *name);
+/* That of the node's site: the same within a site, and different between sites. 0: it has none. */
+unsigned placements_number(const struct placements *placements, const char *name);
 /* A site without a name takes the node off the list. NULL, or why nothing was changed. */
 const char *placements_set(struct placements *placements, const struct placement *placement);
 

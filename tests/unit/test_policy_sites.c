@@ -20,9 +20,10 @@ static void test_the_list(void)
         snprintf(placement.name, sizeof placement.name, "db%u", i);
         CU_ASSERT_PTR_NULL(placements_set(&list, &placement));
     }
-    CU_ASSERT_PTR_NOT_NULL(placements_set(&list, &(struct placement){"one-more", {"west", false}}));
+    CU_ASSERT_PTR_NOT_NULL(
+        placements_set(&list, &(struct placement){.name = "one-more", .site = {"west", false}}));
     CU_ASSERT_PTR_NULL(placements_set(&list, &(struct placement){.name = "one-more"}));
-    CU_ASSERT_PTR_NULL(placements_set(&list, &(struct placement){"db3", {"west", false}}));
+    CU_ASSERT_PTR_NULL(placements_set(&list, &(struct placement){.name = "db3", .site = {"west", false}}));
     CU_ASSERT_EQUAL(list.count, PLACEMENTS_MAX);
     CU_ASSERT_STRING_EQUAL(placements_find(&list, "db3")->name, "west");
     CU_ASSERT_FALSE(placements_find(&list, "db3")->distant);
@@ -34,7 +35,7 @@ static void test_the_list(void)
 
 static void test_messages(void)
 {
-    const struct placement placement = {"db1", {"east", true}};
+    const struct placement placement = {.name = "db1", .site = {"east", true}};
     char too_long[SITE_NAME_BYTES + 1] = "";
     struct placement back;
     Mha__Placement message;

@@ -230,8 +230,8 @@ static void begin_with_sites(const char *wests)
 {
     all_well();
     w.state.level = LEVEL_DOUBT;
-    placements_set(&w.state.placements, &(struct placement){"a", {"east", false}});
-    placements_set(&w.state.placements, &(struct placement){"b", {"west", false}});
+    placements_set(&w.state.placements, &(struct placement){.name = "a", .site = {"east", false}});
+    placements_set(&w.state.placements, &(struct placement){.name = "b", .site = {"west", false}});
     w.report[A].vip = &w.vip;
     w.vip.address = (char *)OLD;
     w.vip_b.address = (char *)wests;
