@@ -72,6 +72,7 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
         out->body.galera.seqno = order->galera.seqno;
         out->body.galera.afresh = order->galera.afresh;
         out->body.galera.keep_data = order->galera.keep_data;
+        out->body.galera.segment = order->galera.segment;
         out->body.galera.peers = (char *)order->galera.peers;
         out->body.galera.donors = (char *)order->galera.donors;
         break;
@@ -107,8 +108,9 @@ bool galera_order_unpack(const Mha__GaleraOrder *message, struct galera_order *o
     *out = (struct galera_order){.action = message->action,
                                  .seqno = message->seqno,
                                  .afresh = message->afresh,
-                                 .keep_data = message->keep_data};
-    return (unsigned)out->action <= MHA__GALERA_ACTION__GALERA_EVICT &&
+                                 .keep_data = message->keep_data,
+                                 .segment = message->segment};
+    return (unsigned)out->action <= MHA__GALERA_ACTION__GALERA_EVICT && out->segment <= UINT8_MAX &&
            take_text(out->uuid, sizeof out->uuid, message->uuid) &&
            take_text(out->peers, sizeof out->peers, message->peers) &&
            take_text(out->donors, sizeof out->donors, message->donors);

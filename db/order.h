@@ -39,6 +39,7 @@ struct galera_order {
     char uuid[GALERA_UUID_BYTES];
     uint64_t seqno;
     bool afresh, keep_data;
+    unsigned segment;
     char peers[GALERA_LIST_BYTES], donors[GALERA_LIST_BYTES];
 };
 

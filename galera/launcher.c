@@ -52,7 +52,8 @@ static enum error_code check_order(struct launcher *launcher, const Mha__Launche
 {
     const Mha__GaleraOrder *order = request->order;
 
-    if (!order || (unsigned)order->action > MHA__GALERA_ACTION__GALERA_BOOTSTRAP || !request->node[0])
+    if (!order || (unsigned)order->action > MHA__GALERA_ACTION__GALERA_BOOTSTRAP || !request->node[0] ||
+        order->segment > UINT8_MAX)
         return error_set(err, ERR_INVALID, "the order is malformed");
     if (clock_now_us() > request->deadline_us)
         return error_set(err, ERR_TIMEOUT, "the order has expired");
@@ -91,7 +92,7 @@ static enum error_code choose_options(const struct server_options *options,
     server_options_append_host(host, request->host);
     if (!options->node_address[0] && host[0])
         extra_options_add(extra, "--wsrep-node-address=%s", host);
-    if (server_options_for_ipv6(options, host, provider))
+    if (server_options_for_provider(options, host, request->order->segment, provider))
         extra_options_add(extra, "--wsrep-provider-options=%s", provider);
     if (request->order->donors[0])
         extra_options_add(extra, "--wsrep-sst-donor=%s", request->order->donors);

@@ -232,19 +232,32 @@ static int peer_port(const struct server_options *options, const char *listed, c
     return own_port(options);
 }
 
-bool server_options_for_ipv6(const struct server_options *options, const char *host, char out[OPTION_BYTES])
+/* false: the server's own options set it, and stay as they are. */
+static bool add_provider_option(const struct server_options *options, const char *name, const char *value,
+                                char out[OPTION_BYTES])
+{
+    char own[OPTION_BYTES] = "";
+
+    provider_option(options, name, own);
+    if (!own[0])
+        text_append(out, OPTION_BYTES, "%s%s=%s", out[0] ? ";" : "", name, value);
+    return !own[0];
+}
+
+bool server_options_for_provider(const struct server_options *options, const char *host, unsigned segment,
+                                 char out[OPTION_BYTES])
 {
     const char *own = options->node_address[0] ? options->node_address : host;
-    char listens[OPTION_BYTES] = "";
+    bool added = false;
 
-    provider_option(options, "gmcast.listen_addr", listens);
-    if (listens[0] || strchr(own, ':') == strrchr(own, ':'))
-        return false;
     snprintf(out, OPTION_BYTES, "%s", options->provider_options);
     trim_end(out, "; \t");
-    text_append(out, OPTION_BYTES, "%sgmcast.listen_addr=tcp://[::]:%d", out[0] ? ";" : "",
-                own_port(options) ?: GROUP_PORT);
-    return true;
+    if (strchr(own, ':') != strrchr(own, ':'))
+        added = add_provider_option(options, "gmcast.listen_addr",
+                                    SPRINTF("tcp://[::]:%d", own_port(options) ?: GROUP_PORT), out);
+    if (segment)
+        added |= add_provider_option(options, "gmcast.segment", SPRINTF("%u", segment), out);
+    return added;
 }
 
 enum error_code server_options_join_address(const struct server_options *options, const char *peers,

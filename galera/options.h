@@ -35,9 +35,10 @@ enum error_code server_options_complete(struct server_options *options, const ch
  * Galera takes for a bootstrap. */
 enum error_code server_options_join_address(const struct server_options *options, const char *peers,
                                             char out[OPTION_BYTES], struct error *err);
-/* The wsrep_provider_options for a server whose address, or else `host`, is of IPv6: left alone, Galera listens
- * on IPv4 only. false: they need no change. */
-bool server_options_for_ipv6(const struct server_options *options, const char *host, char out[OPTION_BYTES]);
+/* The server's wsrep_provider_options, and what they leave open: `segment` unless it is 0, and where to listen if
+ * its address, or else `host`, is of IPv6, since Galera would listen on IPv4 only. false: they need no change. */
+bool server_options_for_provider(const struct server_options *options, const char *host, unsigned segment,
+                                 char out[OPTION_BYTES]);
 /* Appends `host`, in brackets if it is an IPv6 address. */
 void server_options_append_host(char out[OPTION_BYTES], const char *host);
 

@@ -83,7 +83,7 @@ static bool all_are_heard(const struct policy_input *input, char *why, size_t si
 }
 
 /* Of nodes at the same position: one whose server starts; the one chosen before, as its order may still take effect;
- * one that can then be the writer, and rather without a handover. */
+ * one that can then be the writer, rather in the last one's site, and rather without a handover. */
 static unsigned node_preference(const struct policy_input *input, const struct policy_node *node)
 {
     char why[POLICY_WHY_BYTES];
@@ -92,8 +92,8 @@ static unsigned node_preference(const struct policy_input *input, const struct p
         return node->id == input->raft->leader;
     if (input->state->galera.bootstrap_term && node->id == input->state->galera.keeper)
         return UINT_MAX;
-    return 2 + 2 * (galera_is_eligible(input, node, why, sizeof why) ? policy_priority(input, node) : 0) +
-           (node->id == input->raft->leader);
+    return 2 + 4 * (galera_is_eligible(input, node, why, sizeof why) ? policy_priority(input, node) : 0) +
+           2 * policy_in_primarys_site(input, node) + (node->id == input->raft->leader);
 }
 
 static const struct policy_node *most_advanced_node(const struct policy_input *input)

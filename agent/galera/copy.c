@@ -1,10 +1,18 @@
 /* copy.c - whole copies (SST): who needs one, who can give one, and whose data one may replace. */
+#include <string.h>
+
 #include "agent/galera/galera.h"
 
 bool galera_can_donate(const struct policy_input *input, const struct policy_node *node)
 {
     return galera_is_synced(input, node) &&
            (!policy_doubt(input, node) || node->id == input->state->primary.node);
+}
+
+bool galera_is_nearby(const struct policy_input *input, const struct policy_node *node)
+{
+    return node->tells_site && input->self->tells_site && node->site[0] &&
+           strcmp(node->site, input->self->site) == 0;
 }
 
 bool galera_has_donor(const struct policy_input *input)

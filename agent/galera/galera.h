@@ -20,6 +20,7 @@
 #include "agent/cluster/doubt.h"
 #include "agent/cluster/node_set.h"
 #include "agent/cluster/policy_internal.h"
+#include "agent/cluster/sites.h"
 #include "common/status/galera.h"
 
 #define GALERA_APPLIES_NOTHING "it applies nothing"
@@ -76,10 +77,12 @@ policy_promotion_rule galera_may_be_forced;
 /* ... and its data is not in doubt. */
 policy_promotion_rule galera_is_eligible;
 policy_promotion_rule galera_promotable;
-/* Larger for a better writer. */
+/* Larger for a better writer. Of equal priorities, that in the last writer's site is the better. */
 unsigned galera_rank(const struct policy_input *input, const struct policy_node *node);
 /* The other node of the highest rank that `rule` allows; NULL: none. */
 const struct policy_node *galera_best_other(const struct policy_input *input, policy_promotion_rule *rule);
+/* The gmcast.segment of the own server; 0: this node has no site. */
+unsigned galera_segment(const struct policy_input *input);
 bool galera_can_lead(const struct policy_input *input, const struct policy_node *node);
 /* Passes on a leadership under which nothing was opened. */
 void galera_yield(const struct policy_input *input, struct policy_output *output,
@@ -103,9 +106,11 @@ void galera_record_splits(const struct policy_input *input, struct policy_output
 /* On any leader, before it ends a rebuild: a fork that outlived that would cost another copy. */
 void galera_end_rebuilt_forks(const struct policy_input *input, struct policy_output *output);
 
-/* ---- copy.c: `node` and `joiner` are waiting, except in the first ---- */
+/* ---- copy.c: `node` and `joiner` are waiting, except in the first two ---- */
 
 bool galera_can_donate(const struct policy_input *input, const struct policy_node *node);
+/* It is in this node's site, by what both tell: a node that has just joined may have no committed site yet. */
+bool galera_is_nearby(const struct policy_input *input, const struct policy_node *node);
 bool galera_has_donor(const struct policy_input *input);
 /* That donor can send it all that it lacks incrementally, as far as is known. */
 bool galera_can_catch_up(const struct policy_input *input, const struct policy_node *joiner,

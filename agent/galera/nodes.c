@@ -327,7 +327,26 @@ unsigned galera_rank(const struct policy_input *input, const struct policy_node 
     unsigned addressable = !input->settings.has_vip || policy_vip_is_usable(vip);
     unsigned ready = state && galera_state_is_ready(state);
 
-    return (2 * addressable + ready) * (PRIORITY_MAX + 1) + policy_priority(input, node);
+    return 2 * ((2 * addressable + ready) * (PRIORITY_MAX + 1) + policy_priority(input, node)) +
+           policy_in_primarys_site(input, node);
+}
+
+/* The first servers start before any site is committed. So this goes ahead as policy_record_sites will. */
+unsigned galera_segment(const struct policy_input *input)
+{
+    struct placements foreseen = input->state->placements;
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        struct placement told = {0};
+
+        if (!node->tells_site)
+            continue;
+        snprintf(told.name, sizeof told.name, "%s", node->name);
+        snprintf(told.site.name, sizeof told.site.name, "%s", node->site);
+        placements_set(&foreseen, &told);
+    }
+    return placements_number(&foreseen, input->self->name);
 }
 
 const struct policy_node *galera_best_other(const struct policy_input *input, policy_promotion_rule *rule)

@@ -170,7 +170,8 @@ static bool order_start(const struct policy_galera *since, const struct policy_i
         return false;
     }
     policy_db_op(input, output, DB_OP_GALERA);
-    *order = (struct galera_order){.action = action, .seqno = own->seqno, .afresh = afresh};
+    *order = (struct galera_order){
+        .action = action, .seqno = own->seqno, .afresh = afresh, .segment = galera_segment(input)};
     snprintf(order->uuid, sizeof order->uuid, "%s", own->uuid);
     return output->order.op == DB_OP_GALERA;
 }
@@ -261,14 +262,14 @@ static bool will_do_as_donor(const struct policy_input *input, const struct gale
     return order->keep_data ? galera_can_catch_up(input, input->self, node) : galera_can_donate(input, node);
 }
 
-/* Donors take turns after a failure. The writer is asked when there is no other, or each has failed three times.
- * After a final comma Galera may choose any node. */
+/* Those in the own site come first, and donors take turns after a failure. The writer is asked when there is no
+ * other, or each has failed three times. After a final comma Galera may choose any node. */
 static void name_peers(const struct policy_input *input, const struct cluster_exclusion *rebuild,
                        struct galera_order *order)
 {
     const Mha__GaleraState *asked =
         rebuild ? galera_state(input, policy_find_node(input, rebuild->donor)) : NULL;
-    unsigned failed = input->db->galera->failed_starts, count = 0;
+    unsigned failed = input->db->galera->failed_starts, count = 0, nearby = 0;
     const char *donors[POLICY_NODES_MAX];
     bool any = !has_forked_member(input);
 
@@ -278,10 +279,14 @@ static void name_peers(const struct policy_input *input, const struct cluster_ex
             continue;
         text_append(order->peers, sizeof order->peers, "%s%s", order->peers[0] ? "," : "",
                     node->report->database_host);
-        if (!will_do_as_donor(input, order, node))
+        if (!will_do_as_donor(input, order, node)) {
             any = false;
-        else if (node->id != input->raft->leader && !galera_rebuild_of(input, node))
-            donors[count++] = galera_state(input, node)->name;
+        } else if (node->id != input->raft->leader && !galera_rebuild_of(input, node)) {
+            unsigned place = galera_is_nearby(input, node) ? nearby++ : count;
+
+            memmove(&donors[place + 1], &donors[place], (count++ - place) * sizeof donors[0]);
+            donors[place] = galera_state(input, node)->name;
+        }
     }
     if (!count || (failed >= 3 * count && will_do_as_donor(input, order, galera_leader(input))))
         donors[count++] = galera_state(input, galera_leader(input))->name;

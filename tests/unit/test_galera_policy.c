@@ -502,6 +502,124 @@ static void test_donors(void)
     CU_ASSERT_STRING_EQUAL(ORDER.donors, "a");
 }
 
+/* One for each node, from A on. */
+static void sites_are_told(const char *const *sites)
+{
+    for (unsigned i = 0; i < w.input.node_count; i++) {
+        w.nodes[i].tells_site = true;
+        w.nodes[i].site = sites[i];
+    }
+}
+
+static void sites_are_committed(void)
+{
+    struct policy_output output;
+
+    do {
+        output = (struct policy_output){0};
+        policy_record_sites(&w.input, &output);
+    } while (output.propose && !placements_set(&w.state.placements, &output.command.placement));
+}
+
+static unsigned segment_of(unsigned id)
+{
+    seen_from(id);
+    return galera_segment(&w.input);
+}
+
+/* Another name whose site would have the same number as "east", if each were alone. */
+static const char *name_like_east(void)
+{
+    static struct placement other = {.name = "x"};
+    struct placements east = {0}, alone;
+
+    placements_set(&east, &(struct placement){.name = "x", .site.name = "east"});
+    for (unsigned i = 0;; i++) {
+        alone = (struct placements){0};
+        snprintf(other.site.name, sizeof other.site.name, "room%u", i);
+        placements_set(&alone, &other);
+        if (placements_number(&alone, "x") == placements_number(&east, "x"))
+            return other.site.name;
+    }
+}
+
+static void test_segments(void)
+{
+    unsigned east, other;
+
+    a_serves("ab");
+    CU_ASSERT(joins(C) && ORDER.segment == 0);
+    sites_are_told((const char *[]){"east", name_like_east(), "east"});
+    east = segment_of(A);
+    other = segment_of(B);
+    CU_ASSERT(east && other && east != other);
+    CU_ASSERT(joins(C) && ORDER.segment == east);
+    sites_are_committed();
+    CU_ASSERT(segment_of(A) == east && segment_of(B) == other && segment_of(C) == east);
+    w.nodes[A - 1].tells_site = w.nodes[C - 1].tells_site = false; /* B starts while they are away */
+    CU_ASSERT_EQUAL(segment_of(B), other);
+    sites_are_told((const char *[]){"", name_like_east(), name_like_east()});
+    CU_ASSERT(segment_of(A) == 0 && segment_of(B) == other && segment_of(C) == other);
+    sites_are_committed();
+    CU_ASSERT(segment_of(A) == 0 && segment_of(B) == other && segment_of(C) == other);
+}
+
+static void test_segments_are_in_the_snapshot(void)
+{
+    struct placements placements = {0};
+    struct placement read;
+    Mha__Placement message;
+
+    placements_set(&placements, &(struct placement){.name = "a", .site.name = "east"});
+    placement_to_message(&placements.list[0], &message);
+    CU_ASSERT(placement_from_message(&message, &read) && read.number == placements_number(&placements, "a"));
+    message.number = 256;
+    CU_ASSERT_FALSE(placement_from_message(&message, &read));
+}
+
+/* Galera's own choice can wait for a donor in the segment for ever: https://github.com/mariadb-corporation/galera/issues/29.
+ * For a whole copy it keeps to the list's order: https://github.com/mariadb-corporation/codership-documentation/issues/167. */
+static void test_a_donor_nearby(void)
+{
+    a_serves("ab");
+    w.input.node_count = w.count = D;
+    w.nodes[D - 1] = (struct policy_node){.id = D, .name = "d"};
+    make_report(D);
+    RECORD.members[RECORD.member_count++] = D;
+    saw_view(A, VIEW_SEQNO, "abd");
+    saw_view(B, VIEW_SEQNO, "abd");
+    is_synced(D, "abd");
+    CU_ASSERT(joins(C) && strcmp(ORDER.donors, "b,d,") == 0);
+    sites_are_told((const char *[]){"east", "east", "west", "west"});
+    CU_ASSERT(joins(C) && strcmp(ORDER.donors, "d,b,") == 0);
+    sites_are_told((const char *[]){"west", "east", "west", "east"}); /* the writer is spared all the same */
+    CU_ASSERT(joins(C) && strcmp(ORDER.donors, "b,d,") == 0);
+    sites_are_told((const char *[]){"east", "east", "west", "west"});
+    servers[C].failed_starts = 1;
+    later(2 * E_US);
+    CU_ASSERT(joins(C) && strcmp(ORDER.donors, "b,d,") == 0);
+}
+
+static void test_the_writer_stays_in_its_site(void)
+{
+    a_serves("abc");
+    w.report[C].vip = &w.vip_b;
+    CU_ASSERT_EQUAL(galera_best_other(&w.input, galera_promotable)->id, B);
+    sites_are_told((const char *[]){"east", "west", "east"});
+    sites_are_committed();
+    CU_ASSERT_EQUAL(galera_best_other(&w.input, galera_promotable)->id, C);
+    servers[C].receive_queue = 100000;
+    CU_ASSERT_EQUAL(galera_best_other(&w.input, galera_promotable)->id, B);
+
+    all_stopped("abc");
+    sites_are_told((const char *[]){"east", "west", "east"});
+    sites_are_committed();
+    w.raft.leader = B;
+    CU_ASSERT_EQUAL(chosen(), A);
+    servers[B].seqno++;
+    CU_ASSERT_EQUAL(chosen(), B);
+}
+
 static bool health_has(unsigned id, const char *words)
 {
     return strstr(galera_health(&w.input, &w.nodes[id - 1]).text, words) != NULL;
@@ -991,6 +1109,10 @@ int main(void)
         {"foreign data, and a node that is ahead, are left alone", test_foreign},
         {"the keeper joins once it is evicted and replaced", test_keeper_joins},
         {"a node whose log may lack its fork does not join", test_lagging_log},
+        {"a site has one segment of its own, whoever is up", test_segments},
+        {"segments are in the snapshot", test_segments_are_in_the_snapshot},
+        {"a donor in the own site comes first", test_a_donor_nearby},
+        {"the writer stays in its site, if a node there is as good", test_the_writer_stays_in_its_site},
         {"the writer donates last, and a forked node never", test_donors},
         {"with rejoin = manual no whole copy replaces data", test_rejoin_is_honoured},
         {"nor does one replace rows that Galera does not replicate", test_rows_of_its_own},

@@ -94,8 +94,29 @@ static void test_listening_on_ipv6(void)
         char provider[OPTION_BYTES] = "";
 
         read_options(cases[i][0]);
-        CU_ASSERT_EQUAL(server_options_for_ipv6(&options, cases[i][1], provider), cases[i][2] != NULL);
-        CU_ASSERT_STRING_EQUAL(provider, cases[i][2] ?: "");
+        CU_ASSERT_EQUAL(server_options_for_provider(&options, cases[i][1], 0, provider), cases[i][2] != NULL);
+        CU_ASSERT_STRING_EQUAL(provider, cases[i][2] ?: options.provider_options);
+    }
+}
+
+static void test_the_segment(void)
+{
+    static const char *const cases[][3] = {
+        {"", "192.0.2.11", "gmcast.segment=7"},
+        {"--wsrep_provider_options=gcache.size=1G; ", "192.0.2.11", "gcache.size=1G;gmcast.segment=7"},
+        {"", "[fd00::1]", "gmcast.listen_addr=tcp://[::]:4567;gmcast.segment=7"},
+        {"--wsrep_provider_options=gcache.size=1G; gmcast.segment = 2", "192.0.2.11", NULL},
+        {"--wsrep_provider_options=gmcast.segment=0", "192.0.2.11", NULL},
+        {"--wsrep_provider_options=gmcast.segment=2", "[fd00::1]",
+         "gmcast.segment=2;gmcast.listen_addr=tcp://[::]:4567"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char provider[OPTION_BYTES] = "";
+
+        read_options(cases[i][0]);
+        CU_ASSERT_EQUAL(server_options_for_provider(&options, cases[i][1], 7, provider), cases[i][2] != NULL);
+        CU_ASSERT_STRING_EQUAL(provider, cases[i][2] ?: options.provider_options);
     }
 }
 
@@ -290,6 +311,7 @@ int main(void)
     CU_add_test(suite, "the log's path", test_log_paths);
     CU_add_test(suite, "the address for a join", test_join_address);
     CU_add_test(suite, "listening on IPv6", test_listening_on_ipv6);
+    CU_add_test(suite, "the segment, unless the user has set one", test_the_segment);
     CU_add_test(suite, "positions", test_positions);
     CU_add_test(suite, "what a datadir holds", test_verdicts);
     CU_add_test(suite, "whether the data match their position", test_standing);
