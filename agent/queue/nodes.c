@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/cluster/additional.h"
+#include "agent/cluster/sites.h"
 #include "agent/queue/queue.h"
 
 bool queue_node_serves(const struct policy_input *input, const struct policy_node *node)
@@ -49,7 +50,8 @@ unsigned queue_node_rank(const struct policy_input *input, const struct policy_n
     unsigned addressable =
         !input->settings.has_vip || policy_vip_is_usable(node->report ? node->report->vip : NULL);
 
-    return addressable * (PRIORITY_MAX + 1) + policy_priority(input, node);
+    return 2 * (addressable * (PRIORITY_MAX + 1) + policy_priority(input, node)) +
+           policy_in_primarys_site(input, node);
 }
 
 const struct policy_node *queue_best_other(const struct policy_input *input)

@@ -2,6 +2,7 @@
 #include "agent/cluster/level.h"
 #include "agent/cluster/mode.h"
 #include "agent/cluster/verdict.h"
+#include "agent/queue/queue.h"
 #include "jobs_control.pb-c.h"
 #include "tests/unit/policy_fixture.h"
 
@@ -124,12 +125,25 @@ static void test_only_a_host_that_serves_takes_over(void)
     CU_ASSERT(!w.out.promotable && !w.out.propose);
 }
 
+static void test_the_primary_stays_in_its_site(void)
+{
+    queue_is_well(3);
+    w.report[C].vip = &w.vip_b;
+    CU_ASSERT_EQUAL(queue_best_other(&w.input)->id, B);
+    placements_set(&w.state.placements, &(struct placement){.name = "a", .site.name = "east"});
+    placements_set(&w.state.placements, &(struct placement){.name = "c", .site.name = "east"});
+    CU_ASSERT_EQUAL(queue_best_other(&w.input)->id, C);
+    w.db[C].state = MHA__DB_STATE__DB_HUNG;
+    CU_ASSERT_EQUAL(queue_best_other(&w.input)->id, B);
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
         {"the queue's voters count", test_the_queues_voters_count},
         {"members that the queue lacks", test_members_that_the_queue_lacks},
         {"the primary stays while its queue serves", test_the_primary_stays_while_its_queue_serves},
+        {"the primary stays in its site", test_the_primary_stays_in_its_site},
         {"only a host that serves takes over", test_only_a_host_that_serves_takes_over}};
 
     return run_policy_tests("queue policy", tests, sizeof tests / sizeof tests[0]);
