@@ -32,6 +32,7 @@
 
 #include "common/base/error.h"
 #include "common/base/ip_address.h"
+#include "common/base/site.h"
 
 #define KUBE_GROUP "mha4rdb.io"
 #define KUBE_CLUSTER_LABEL KUBE_GROUP "/cluster"
@@ -131,6 +132,10 @@ void kube_secret_proof(char values[KUBE_SECRET_VALUES][KUBE_SECRET_BYTES], char 
 /* The plan's `passwords`, from the reporter: the mounted plan can be a minute old. */
 #define KUBE_PASSWORDS_FILE KUBE_RUN "/passwords.json"
 
+/* The zone of this pod's node, which is its site; empty: it has none. The reporter writes it once in a pod's life,
+ * as soon as it has found the pod in the members' slices. */
+#define KUBE_ZONE_FILE KUBE_RUN "/zone"
+
 /* Kubernetes' name for the family of that address: "IPv4" or "IPv6"; "" if it is no address. */
 const char *kube_family_of(const char *address);
 
@@ -139,6 +144,7 @@ struct kube_pod {
     const char *cluster, *namespace, *name, *uid, *node;
     char address[IP_ADDRESS_TEXT_BYTES];        /* for the members, the servers and the first slices */
     char second_address[IP_ADDRESS_TEXT_BYTES]; /* only for clients of a second family; "": there is none */
+    char site[SITE_NAME_BYTES];                 /* from KUBE_ZONE_FILE, and only in process 1; "": none */
     bool arbiter;
     unsigned ordinal;
     json_t *spec, *plan; /* as they were when read */

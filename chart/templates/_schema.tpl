@@ -363,6 +363,10 @@ properties:
       slaves: {description: The replicas' pods., type: array, items: {type: string}}
       raftLeader: {description: The Raft leader's pod., type: string}
       raftNodes: {description: "The Raft members, including an arbiter.", type: array, items: {type: string}}
+      zones:
+        description: The zone of each member's pod. One is missing if its node had no label topology.kubernetes.io/zone when it started, or the programs are those of 0.3.0.
+        type: object
+        additionalProperties: {type: string}
       epoch: {description: Increases with each change of primary., type: integer}
       replicas: {description: The number of database pods., type: integer}
       readyReplicas: {description: The number of ready database pods., type: integer}

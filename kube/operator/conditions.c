@@ -291,6 +291,8 @@ json_t *conditions_status(const struct cluster *cluster, const json_t *plan, con
         ready += cluster->plan && !instance->arbiter && instance_is_ready(instance);
         if (instance->listed)
             json_array_append_new(members, json_string(instance->name));
+        object_put(status, SPRINTF("zones.%s", instance->name),
+                   json_incref(object_at(instance->member, "zone")));
         if (object_flag(instance->member, "reader"))
             json_array_append_new(readers, json_string(instance->name));
     }

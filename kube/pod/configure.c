@@ -276,6 +276,8 @@ void configure_member(const struct kube_pod *pod, bool is_member, struct text *o
              "cluster = \"%s\";\nnode = \"%s\";\nkey_file = \"" POD_KEY "\";\n"
              "heartbeat_ms = %u;\nelection_ms = %u;\n",
              pod->cluster, pod->name, heartbeat_ms(pod->spec), election_ms(pod->spec));
+    if (pod->site[0])
+        text_add(out, "site = \"%s\";\n", pod->site);
     add_nodes(pod, is_member, out);
     if (pod->arbiter)
         text_add(out, "} );\n");

@@ -32,6 +32,7 @@
 #define STEADY_US MS_TO_US(3000) /* a program that has run for so long has started well */
 #define DOUBLINGS_MAX 5
 #define ARCHIVING_US MS_TO_US(4000) /* as long as the backup service waits for its last round */
+#define ZONE_US MS_TO_US(5000)      /* from its start, how long a member waits to learn its zone */
 #define FAREWELL_US MS_TO_US(500)
 
 enum stage { LOCKING, MISPLACED, PREPARING, RUNNING, ARCHIVING, HANDING_OVER, STOPPING_SERVER, LEAVING };
@@ -65,7 +66,7 @@ struct pod {
     struct process processes[PROCESSES];
     struct application application;
     struct declared_schedule declared;
-    uint64_t now_us, input_us, leave_us, password, backup_key;
+    uint64_t now_us, input_us, leave_us, zone_us, password, backup_key;
     int lock, exit_status;
     bool found_member;
 };
@@ -259,6 +260,24 @@ static void follow_backup_key(struct pod *pod)
         terminate_process(pod, BACKUP);
 }
 
+/* A member that has had to start without its zone is restarted with it. */
+static void follow_zone(struct pod *pod)
+{
+    char site[SITE_NAME_BYTES];
+
+    if (access(KUBE_ZONE_FILE, F_OK) != 0)
+        return;
+    pod->zone_us = 0;
+    note_read(KUBE_ZONE_FILE, site, sizeof site);
+    if (strcmp(site, pod->self.site) == 0)
+        return;
+    memcpy(pod->self.site, site, sizeof site);
+    if (volume_configure_member(&pod->self, NULL, NULL) == ERR_OK)
+        terminate_process(pod, MEMBER);
+    else
+        pod->self.site[0] = '\0';
+}
+
 /* The kubelet replaces these files. A member learns of other members from its group, and ignores the plan. */
 static void read_input(struct pod *pod)
 {
@@ -268,6 +287,7 @@ static void read_input(struct pod *pod)
 
     pod->input_us = pod->now_us + INPUT_US;
     follow_backup_key(pod);
+    follow_zone(pod);
     note_read(KUBE_APPLICATION_PASSWORD, password, sizeof password);
     pod->password = digest_bytes(DIGEST_BEGIN, password, strlen(password));
     volume_describe(&pod->self, pod->found_member, "", NULL);
@@ -417,7 +437,7 @@ static void run_turn(evutil_socket_t number, short what, void *context)
         start_process(pod, PREPARE, ARGV(POD_SELF, "prepare", "--volume-locked"));
     if (pod->stage == RUNNING && (pod->now_us >= pod->input_us || !is_running(pod, MEMBER)))
         read_input(pod);
-    if (pod->stage == RUNNING)
+    if (pod->stage == RUNNING && pod->now_us >= pod->zone_us)
         keep_running(pod);
     wind_down_pod(pod);
 }
@@ -437,6 +457,7 @@ int pod_main(void)
         return volume_report_fatal(err.text);
     if (!pod.self.arbiter && !engine_of(pod.self.spec))
         return volume_report_fatal("these programs do not know spec.engine; change spec.programsImage");
+    pod.zone_us = clock_now_us() + ZONE_US;
     umask(027);
     engine_set_environment(engine_of(pod.self.spec));
     unlink(POD_SERVER_FAILURE);

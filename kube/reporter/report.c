@@ -10,6 +10,7 @@
 #include "common/status/galera.h"
 #include "common/status/json.h"
 #include "common/status/node_health.h"
+#include "common/status/node_site.h"
 #include "kube/api/object.h"
 
 #define READER_LAG_MAX_MS 30000
@@ -107,11 +108,14 @@ static json_t *list_members(const Mha__StatusReply *status)
             json_pack("{s:b s:o s:o s:b s:b}", "votes", votes, "name", text_to_json(node->name), "health",
                       text_to_json(node->health), "reader", reader, "well", works && votes);
         const Mha__GaleraState *galera = galera_of(node);
+        const struct site site = node_site(status, node);
 
         if (!works || !votes)
             explain_member(node, member);
         if (health_level_of(node_health_cause(node)) == HEALTH_LEVEL_NOTE)
             object_put(member, "onlyNoted", json_true());
+        if (site.name[0])
+            object_put(member, "zone", text_to_json(site.name));
         if (galera)
             object_put(member, "inComponent",
                        json_boolean(galera->primary || galera->phase == MHA__GALERA_PHASE__GALERA_STARTING));

@@ -19,7 +19,8 @@
  *   members          [{name, health, votes, well, reader}]; well: it votes, and replicates if it should.
  *                    One that is not well may have unreachable, disconnected (its server is up, and receives
  *                    nothing) and doing (its rebuild, or what its agent waits for).
- *                    A Galera node that is heard also has inComponent: it may count for Galera's quorum
+ *                    A Galera node that is heard also has inComponent: it may count for Galera's quorum.
+ *                    One whose site is committed has zone
  *   mostAdvanced     the Galera node with the highest position, while all wait for a new group's first start
  *   outsiders        present if Galera's component has more servers than the group has members
  *   joiners          [{name, id}], which ask to be admitted

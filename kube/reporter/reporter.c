@@ -50,6 +50,16 @@ static void write_hosts(const struct kube_pod *pod, json_t *members)
     io_close(&fd);
 }
 
+/* Only once: a new label on the nodes would otherwise restart all agents together. */
+static void write_zone(const struct kube_pod *pod, json_t *slices)
+{
+    char site[SITE_NAME_BYTES];
+
+    if (access(KUBE_ZONE_FILE, F_OK) != 0 && slice_own_zone(pod, slices, site) &&
+        !note_write(KUBE_ZONE_FILE, site))
+        log_warning("cannot write " KUBE_ZONE_FILE ": %s", strerror(errno));
+}
+
 static bool is_due(const json_t *order)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
@@ -194,6 +204,7 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
 
             json_object_update_new(members, slice_member_addresses(pod, object_at(objects, "EndpointSlice")));
             write_hosts(pod, locked_out ? NULL : members);
+            write_zone(pod, object_at(objects, "EndpointSlice"));
             publisher_check_slices();
             publisher_set_addresses(json_deep_copy(members),
                                     slice_pair_addresses(pod, object_at(objects, "EndpointSlice")));

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/group/membership.h"
 #include "kube/api/object.h"
 #include "kube/reporter/report.h"
 
@@ -58,6 +59,27 @@ json_t *slice_pair_addresses(const struct kube_pod *pod, json_t *slices)
     json_object_foreach (firsts, key, first)
         json_object_set(pairs, json_string_value(first), json_object_get(seconds, key));
     return pairs;
+}
+
+/* By the pod's UID: an earlier pod of that name may have been in another zone. */
+bool slice_own_zone(const struct kube_pod *pod, json_t *slices, char site[SITE_NAME_BYTES])
+{
+    const char *key;
+    json_t *slice;
+
+    json_object_foreach (slices, key, slice) {
+        const json_t *endpoint = object_find(object_at(slice, "endpoints"), "targetRef.uid", pod->uid);
+
+        if (!endpoint)
+            continue;
+        /* A label's value is a valid name, but a slice may hold any text. */
+        snprintf(site, SITE_NAME_BYTES, "%s", object_text(endpoint, "zone"));
+        for (char *at = site; *at; at++)
+            if (!group_name_valid((char[]){*at, '\0'}))
+                *at = '_';
+        return true;
+    }
+    return false;
 }
 
 static json_t *with_address(const json_t *endpoint, const char *address)

@@ -32,7 +32,10 @@ json_t *slice_patch(const json_t *slice, json_t *endpoints, long long formation,
 
 /* A new {pod: address} of the other members, in the family in which they listen, from their slices, {NAME: slice}. */
 json_t *slice_member_addresses(const struct kube_pod *pod, json_t *slices);
-/* /etc/hosts from those. DNS would keep old addresses for 30 seconds. */
+/* This pod's zone as a site's name, or "". Kubernetes copies it from the node's label into the members' slices, so
+ * nobody needs the right to read nodes. false: they do not have this pod yet. */
+bool slice_own_zone(const struct kube_pod *pod, json_t *slices, char site[SITE_NAME_BYTES]);
+/* /etc/hosts from those addresses. DNS would keep old addresses for 30 seconds. */
 void slice_hosts(const struct kube_pod *pod, json_t *members, struct text *out);
 
 #endif

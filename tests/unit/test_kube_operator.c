@@ -508,6 +508,25 @@ static void test_only_pending_claims_are_to_be_deleted(void)
     CU_ASSERT(says("UpToDate", "Updating", "the claim backups must be Bound first"));
 }
 
+static void test_zones(void)
+{
+    static const char preferred[] =
+        "spec.template.spec.affinity.podAntiAffinity.preferredDuringSchedulingIgnoredDuringExecution";
+
+    begin(2);
+    CU_ASSERT(!object_at(cluster.resource, "status.zones"));
+    set(object_at(leader, "members.0"), "zone", "'a'");
+    set(object_at(leader, "members.2"), "zone", "'c'");
+    EXPECT("");
+    CU_ASSERT(object_is(cluster.resource, "status.zones.shop-0", "a") &&
+              object_is(cluster.resource, "status.zones.shop-arbiter-0", "c") &&
+              json_object_size(object_at(cluster.resource, "status.zones")) == 2);
+    for (unsigned arbiter = 0; arbiter < 2; arbiter++)
+        CU_ASSERT(object_find(object_at(stored("StatefulSet", arbiter ? "shop-arbiter" : "shop"), preferred),
+                              "podAffinityTerm.topologyKey", "topology.kubernetes.io/zone") != NULL);
+    end();
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -543,6 +562,7 @@ int main(void)
     CU_ADD_TEST(suite, test_galera_servers_leave_one_at_a_time);
     CU_ADD_TEST(suite, test_only_a_reformed_galera_is_initialised);
     CU_ADD_TEST(suite, test_both_families);
+    CU_ADD_TEST(suite, test_zones);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

@@ -105,6 +105,24 @@ static void test_every_plan(void)
     }
 }
 
+static void test_the_zone_is_the_site(void)
+{
+    static const char *const zones[] = {"", "0", "Eu_west.1-a",
+                                        "012345678901234567890123456789012345678901234567890123456789012"};
+
+    for (size_t i = 0; i < 2 * sizeof zones / sizeof zones[0]; i++) {
+        struct group_settings group;
+
+        begin("mariadb");
+        pod.arbiter = i % 2;
+        pod.name = pod.arbiter ? "shop-arbiter-0" : "shop-0";
+        strcpy(pod.site, zones[i / 2]);
+        read_group(true, &group);
+        CU_ASSERT_STRING_EQUAL(group.site.name, zones[i / 2]);
+        CU_ASSERT_EQUAL(strstr(out.data, "site") != NULL, zones[i / 2][0] != '\0');
+    }
+}
+
 static void test_times_and_ipv6(void)
 {
     struct group_settings group;
@@ -446,6 +464,7 @@ int main(void)
     CU_initialize_registry();
     CU_pSuite suite = CU_add_suite("a pod", NULL, NULL);
     CU_add_test(suite, "the nodes of every plan", test_every_plan);
+    CU_add_test(suite, "the zone is the site", test_the_zone_is_the_site);
     CU_add_test(suite, "times, and IPv6", test_times_and_ipv6);
     CU_add_test(suite, "what is refused", test_refusals);
     CU_add_test(suite, "settings stay text", test_settings_stay_text);

@@ -229,6 +229,35 @@ static void test_clients_are_disconnected_only_after_the_slice_has_left(void)
     CU_ASSERT_EQUAL(count_sweeps(&strays, false, 30000 + STRAYS_GONE_MS, 60000), 0);
 }
 
+/* Without the right to read nodes: https://github.com/kubernetes/kubernetes/issues/40610. A node may lack the label:
+ * https://github.com/redis/docs/pull/1753. */
+static void test_the_zone_is_that_of_this_very_pod(void)
+{
+    static const char *const zones[][2] = {
+        {"eu-west-1a", "eu-west-1a"},
+        {"0", "0"},
+        {"", ""},
+        {"a\"; b\n", "a___b_"},
+        {"0123456789012345678901234567890123456789012345678901234567890123456789",
+         "012345678901234567890123456789012345678901234567890123456789012"}};
+    const struct kube_pod own = {.name = "shop-0", .uid = "new"};
+    json_auto_t *slices =
+        json_pack("{s:{s:[o]} s:{s:[{s:{s:s s:s} s:s}]}}", "shop-primary", "endpoints",
+                  json_pack("{s:{s:s}}", "targetRef", "name", "shop-0"), "shop-members-x", "endpoints",
+                  "targetRef", "name", "shop-0", "uid", "old", "zone", "former");
+    json_t *endpoint = json_pack("{s:{s:s s:s}}", "targetRef", "name", "shop-0", "uid", "new");
+    char site[SITE_NAME_BYTES];
+
+    CU_ASSERT(!slice_own_zone(&own, slices, site));
+    json_array_append_new(object_at(slices, "shop-members-x.endpoints"), endpoint);
+    CU_ASSERT(slice_own_zone(&own, slices, site) && !site[0]);
+    for (size_t i = 0; i < sizeof zones / sizeof zones[0]; i++) {
+        object_put(endpoint, "zone", json_string(zones[i][0]));
+        CU_ASSERT(slice_own_zone(&own, slices, site));
+        CU_ASSERT_STRING_EQUAL(site, zones[i][1]);
+    }
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -245,6 +274,7 @@ int main(void)
     CU_ADD_TEST(suite, test_the_most_advanced_is_named_once_all_wait);
     CU_ADD_TEST(suite, test_a_pod_takes_the_services_families);
     CU_ADD_TEST(suite, test_the_second_family_leads_to_the_same_pods);
+    CU_ADD_TEST(suite, test_the_zone_is_that_of_this_very_pod);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
