@@ -140,6 +140,8 @@ class Chaos:
         self.nft("table bridge chaos {}\n")
         self.backups = Backups(self.cluster)
         primary = self.cluster.begin(writer=False)
+        if options.sites:
+            self.cluster.wait_sites_known()
         history.make_schema(primary.server, REGISTERS)
         self.start_load()
         self.backups.begin()

@@ -33,6 +33,12 @@ def cluster(make_cluster, kind):
     return make_cluster(kind=kind, **LAYOUTS["2+2"])
 
 
+def begin(cluster):
+    cluster.begin()
+    cluster.wait_sites_known()
+    return cluster.wait_primary()
+
+
 def neighbour_of(node):
     return next(n for n in node.site.data if n is not node)
 
@@ -70,7 +76,7 @@ def lose_other_site(cluster, lose):
 def test_the_neighbour_does_not_acknowledge(make_cluster, kind):
     """Of three hosts any replica would do, and the neighbour is the quickest: https://github.com/patroni/patroni/issues/1565"""
     cluster = make_cluster(kind=kind, **layout(east="db1 db2", west="db3"))
-    primary = cluster.begin()
+    primary = begin(cluster)
     if primary.name == "db3":
         hand_over(cluster, cluster["db1"], primary)
     lose_other_site(cluster, lambda site: site.cut_off()).heal()
@@ -80,7 +86,7 @@ def test_the_neighbour_does_not_acknowledge(make_cluster, kind):
 
 def test_the_other_site_is_lost_and_comes_back(cluster):
     """https://github.com/openark/orchestrator/issues/1137"""
-    primary = cluster.begin()
+    primary = begin(cluster)
     site = lose_other_site(cluster, lambda site: site.power_off())
     cluster.wait_in_sync(least=2)
     site.power_on()
@@ -95,7 +101,7 @@ def test_the_other_site_is_lost_and_comes_back(cluster):
 def test_the_primarys_site_is_destroyed(make_cluster, kind, sites):
     """New hosts take its place afterwards. https://github.com/patroni/patroni/issues/1915"""
     cluster = make_cluster(kind=kind, **LAYOUTS[sites])
-    cluster.begin()
+    begin(cluster)
     cluster.wait_acknowledged(wire.now_ns(), count=20)
     old, new, _gap = fail_over(cluster, lambda old: old.site.destroy())
     assert rows.missing(new.server, cluster.writes(), cluster.sights()) == []
@@ -123,7 +129,7 @@ def test_the_neighbour_takes_over(cluster, death):
             settle(neighbour_of(old).server, old.server)
             old.power_off() if death == "host" else kill_database(old)
 
-    cluster.begin()
+    begin(cluster)
     old, new, _gap = fail_over(cluster, die)
     assert new is neighbour_of(old)
     if death == "host":
@@ -134,7 +140,7 @@ def test_the_neighbour_takes_over(cluster, death):
 
 def test_a_neighbour_that_lacks_rows_is_passed_over(cluster):
     """https://github.com/openark/orchestrator/issues/1312"""
-    primary = cluster.begin()
+    primary = begin(cluster)
     cluster.switch.block_port(cluster.port, [neighbour_of(primary)])
     cluster.wait_acknowledged(wire.now_ns(), count=20)
     old, new, _gap = fail_over(cluster, lambda old: old.power_off())
@@ -147,7 +153,7 @@ def test_a_neighbour_that_lacks_rows_is_passed_over(cluster):
 
 def test_switchovers_keep_commits_in_two_sites(cluster):
     """To the neighbour, to the other site, to the neighbour there, and back."""
-    first = cluster.begin()
+    first = begin(cluster)
     far = other_site(first).data
     begun = wire.now_ns()
     for target in (neighbour_of(first), *far, first):
@@ -161,7 +167,7 @@ def test_switchovers_keep_commits_in_two_sites(cluster):
 
 def test_the_primarys_site_is_cut_off_with_its_clients(cluster):
     """They still reach the primary, and so does its neighbour. https://github.com/openark/orchestrator/issues/482"""
-    old = cluster.begin()
+    old = begin(cluster)
     old.site.cut_off(cluster.client)
     cut = wire.now_ns()
     new = cluster.wait_primary(but=old)
@@ -177,7 +183,7 @@ def test_the_primarys_site_is_cut_off_with_its_clients(cluster):
 
 
 def test_a_rebuild_takes_a_donor_nearby(cluster):
-    primary = cluster.begin()
+    primary = begin(cluster)
     donor, target = other_site(primary).data
     wait_for("all are well", lambda: all(n["health"] == "ok" for n in cluster.known_status()["nodes"]), 30)
     if cluster.kind == "postgresql":

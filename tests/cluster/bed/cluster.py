@@ -373,6 +373,11 @@ class Cluster:
         except BedError as e:
             raise BedError("%s\n%s" % (e, self.describe())) from None
 
+    def wait_sites_known(self):
+        """A new cluster records them only some seconds after its start, and may have the right sync set by chance until then."""
+        wait_for("the sites are recorded", lambda: all(" %s is in the " % name in self.data[0].host.log("agent") for name in self.nodes), 60, 0.1)
+        self.wait_in_sync()
+
     def wait_acknowledged(self, since_ns, timeout_s=30.0, count=1):
         """The writer had `count` statements acknowledged that it sent after `since_ns`."""
         def written():

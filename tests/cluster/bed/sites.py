@@ -2,6 +2,7 @@
 
     cluster = make_cluster(kind="mysql", **LAYOUTS["2+2"])     or **layout(east="db1 arb", west="db2", distant="west")
     cluster.begin()                  returns once the sync set is the one that the sites call for
+    cluster.wait_sites_known()       and that is no longer by chance
     node.site, cluster.sites["west"] a Site: .name, .distant, .nodes, .data
     site.power_off(), .power_on()    all its hosts at once
     site.destroy()                   with their disks; power_on() then brings empty hosts under the old names
