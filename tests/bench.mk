@@ -48,16 +48,17 @@ build/tools/patroni:
 
 comma := ,
 BENCH_PARTS := $(subst $(comma), ,$(or $(PARTS),events cost rest log gate backup))
-BENCH_NEEDS = $(if $(filter-out log arbiter kubernetes jobs galera busy peers,$(BENCH_PARTS)),programs bed build/release/tests/bench/commits build/release/tests/bench/commits-libpq build/release/tests/bench/requests \
+BENCH_NEEDS = $(if $(filter-out log arbiter kubernetes jobs galera busy peers sites,$(BENCH_PARTS)),programs bed build/release/tests/bench/commits build/release/tests/bench/commits-libpq build/release/tests/bench/requests \
 		$(if $(or $(findstring node,$(DRIVERS)),$(if $(DRIVERS),,all)),build/node/node_modules/mysql2)) \
 	$(if $(filter kubernetes,$(BENCH_PARTS)),kube-ready) \
 	$(if $(filter jobs,$(BENCH_PARTS)),programs bed build/release/tests/bench/job_cycles) \
 	$(if $(filter busy,$(BENCH_PARTS)),programs bed $(if $(shell command -v sysbench),,/usr/bin/sysbench)) \
 	$(if $(filter peers,$(BENCH_PARTS)),programs bed build/tools/patroni) \
+	$(if $(filter sites,$(BENCH_PARTS)),programs bed build/release/tests/bench/commits build/release/tests/bench/commits-libpq) \
 	$(if $(filter arbiter galera,$(BENCH_PARTS)),programs bed) \
 	$(if $(filter log,$(BENCH_PARTS)),build/release/tests/bench/log build/releases/$(firstword $(RELEASES))/log)
 
-# ROUNDS=10; parts of it: SERVERS=mariadb,mysql,postgresql,postgresql_1mb PROFILES=lan,fast EVENTS=host_cut,... DRIVERS=c,pymysql,node,libpq,psycopg2 PARTS=events,cost,rest,log,gate,backup,archive,large,polite,pieces,probe,arbiter,kubernetes,jobs,galera,addresses,ipv6,readers,balancer,busy,peers LOADS=disk,... (of probe) or oltp,batch (of busy) GIGABYTES=1,10 (of large)
+# ROUNDS=10; parts of it: SERVERS=mariadb,mysql,postgresql,postgresql_1mb PROFILES=lan,fast EVENTS=host_cut,... DRIVERS=c,pymysql,node,libpq,psycopg2 PARTS=events,cost,rest,log,gate,backup,archive,large,polite,pieces,probe,arbiter,kubernetes,jobs,galera,addresses,ipv6,readers,balancer,busy,peers,sites LOADS=disk,... (of probe) or oltp,batch (of busy) GIGABYTES=1,10 (of large)
 bench: test-deps $(if $(filter-out log arbiter kubernetes jobs peers,$(BENCH_PARTS)),servers) ## how long clients wait in each event, what the commit rule and the programs cost, how fast the log and the gate are (ROUNDS=10, SERVERS= PROFILES= EVENTS= DRIVERS= PARTS= LOADS= RECORD=)
 	@$(MAKE) --no-print-directory VARIANT=release $(BENCH_NEEDS)
 	@exec $(AS_ROOT) $(PYTHON) tests/bench/bench.py --rounds $(or $(ROUNDS),10) $(if $(SERVERS),--servers $(SERVERS)) \

@@ -2,7 +2,7 @@
 the commit rule costs, what the programs cost at rest, and how fast the replicated log, the gate and backups are. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters. PARTS=kubernetes: the operator.
 PARTS=jobs: the job queue. PARTS=galera: a Galera cluster. PARTS=addresses: IPv6 beside IPv4, and readers whose replica fails.
-PARTS=balancer: through HAProxy, without a virtual IP.
+PARTS=balancer: through HAProxy, without a virtual IP. PARTS=sites: commits and outages with 10 ms between the sites.
 PARTS=busy: the events on a busy database. PARTS=peers: Patroni beside mha4rdb. PARTS=verify: mhactl verify on 1 GB.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
@@ -34,6 +34,7 @@ import large_copies  # noqa: E402
 import pieces  # noqa: E402
 import probe  # noqa: E402
 import replicated_log  # noqa: E402
+import sites  # noqa: E402
 import verify  # noqa: E402
 from bed import host  # noqa: E402
 from bed.cluster import KINDS, sleep_ms  # noqa: E402
@@ -118,7 +119,7 @@ def main():
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
                            help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
-                                "large, polite (a part of large), pieces, balancer, busy, peers, verify, unsynced (a part of cost), "
+                                "large, polite (a part of large), pieces, balancer, busy, peers, sites, verify, unsynced (a part of cost), "
                                 "addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--gigabytes", type=lambda s: [int(size) for size in s.split(",")], default=[1, 10], help="the sizes of `large`")
@@ -137,6 +138,7 @@ def main():
     by_address = addresses.Bench(options.events, options.rounds, drivers)
     balanced = balancer.Bench(options.events, options.rounds, drivers)
     under_load = busy.Bench(options.loads, options.events, options.rounds, options.record)
+    apart = sites.Bench(options.events, options.rounds)
     costs, rests, probes, requests, restores = [], [], {}, {}, {}
     unsynced, large, many = {}, {size: {} for size in options.gigabytes}, {}
     try:
@@ -156,6 +158,8 @@ def main():
                 under_load.measure(server)
             if server not in KINDS:  # a variant differs in its promotion only
                 continue
+            if "sites" in options.parts:
+                apart.measure(server)
             if "cost" in options.parts:
                 costs += cost.bench_commit_rule(server, options.seconds)
             if server == "mysql" and {"cost", "unsynced"} & set(options.parts):
@@ -201,6 +205,7 @@ def main():
     by_address.print_tables()
     balanced.print_table()
     under_load.print_tables()
+    apart.print_table()
     if costs:
         cost.print_costs(costs)
     if unsynced:

@@ -93,12 +93,12 @@ max-connections=400
         """On a closed server, as root: read_only does not bind it."""
         self.query(statement)
 
-    def follow_by_hand(self, other):
+    def follow_by_hand(self, other, acknowledges=True):
         self.stop_following_by_hand()
-        self.query("SET GLOBAL rpl_semi_sync_slave_enabled=1",
+        self.query("SET GLOBAL rpl_semi_sync_slave_enabled=%d" % acknowledges,
                    "CHANGE MASTER TO MASTER_HOST='%s', MASTER_USER='%s', MASTER_PASSWORD='%s', "
                    "MASTER_USE_GTID=slave_pos, MASTER_CONNECT_RETRY=1"
-                   % (other.host.address, self.replication_user(self.host.name), REPLICATION_PASSWORD),
+                   % (other.host.address, self.replication_user(self.host.name if acknowledges else "standby"), REPLICATION_PASSWORD),
                    "START SLAVE")
 
     def make_transaction(self, domain, server, sequence, statement):

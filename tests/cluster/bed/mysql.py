@@ -107,12 +107,12 @@ max_connections=400
         with halted(self.host, "mha4rdb-dbworker"):
             self.query("SET GLOBAL super_read_only=0", "SET GLOBAL read_only=1", statement, "SET GLOBAL super_read_only=1")
 
-    def follow_by_hand(self, other):
+    def follow_by_hand(self, other, acknowledges=True):
         self.stop_following_by_hand()
-        self.query("SET GLOBAL rpl_semi_sync_replica_enabled=1",
+        self.query("SET GLOBAL rpl_semi_sync_replica_enabled=%d" % acknowledges,
                    "CHANGE REPLICATION SOURCE TO SOURCE_HOST='%s', SOURCE_USER='%s', SOURCE_PASSWORD='%s', "
                    "SOURCE_AUTO_POSITION=1, SOURCE_CONNECT_RETRY=1, GET_SOURCE_PUBLIC_KEY=1"
-                   % (other.host.address, self.replication_user(self.host.name), REPLICATION_PASSWORD),
+                   % (other.host.address, self.replication_user(self.host.name if acknowledges else "standby"), REPLICATION_PASSWORD),
                    "START REPLICA")
 
     def make_transaction(self, domain, _server, sequence, statement):

@@ -509,7 +509,8 @@ max_connections = 400
     def no_commit_rule(self):
         self.set(synchronous_standby_names="")
 
-    def follow_by_hand(self, other):
+    def follow_by_hand(self, other, acknowledges=True):
+        """Whether it acknowledges is the primary's choice here."""
         self.set(primary_conninfo="host=%s user=%s password=%s" % (other.host.address, self.REPLICATION_USER, REPLICATION_PASSWORD))
 
     def stop_following_by_hand(self):
