@@ -97,20 +97,6 @@ groups:
     annotations:
       summary: The site {{ $labels.site }} of {{ $labels.scope }} lacks {{ $value | humanizeDuration }} of writes
       description: A disaster would lose them. "mhactl status" shows whether its replicas are down, stopped or slow.
-  - alert: Mha4rdbOneSiteOnly
-    expr: max by (namespace, scope) (mha4rdb_commits_in_two_sites and on (namespace, scope, name) mha4rdb_primary == 1) == 0
-    for: 2m
-    labels: {severity: warning}
-    annotations:
-      summary: The commits of {{ $labels.scope }} are in one site only
-      description: No replica in another site acknowledges them. "mhactl status" says why.
-  - alert: Mha4rdbDistantSiteLags
-    expr: max by (namespace, scope, site) (mha4rdb_distant_lag_seconds and on (namespace, scope, name) mha4rdb_primary == 1) > 60
-    for: 2m
-    labels: {severity: warning}
-    annotations:
-      summary: The site {{ $labels.site }} of {{ $labels.scope }} lacks {{ $value | humanizeDuration }} of writes
-      description: A disaster would lose them. "mhactl status" shows whether its replicas are down, stopped or slow.
   - alert: Mha4rdbFault
     expr: max by (namespace, scope, member, cause) (mha4rdb_fault) == 1
     for: 1m
