@@ -291,6 +291,7 @@ static const struct sql_kind kind = {
     .writable = mariadb_writable,
     .leave_replication = mariadb_leave_replication,
     .try_locks = mariadb_try_locks,
+    .spares_replicas = true,
 };
 
 static struct adapter *create_adapter(const struct db_settings *settings)

@@ -135,6 +135,8 @@ struct sql_kind {
                              struct error *err);
     /* NULL: none. The clients that are not to be ended now, as ",7,12,". */
     enum error_code (*spared)(struct session *session, char *ids, size_t size, struct error *err);
+    /* A receiver that is cut off while it logs in gives up, so the nodes' replication accounts are no clients. */
+    bool spares_replicas;
 };
 
 #define DIAGNOSE_FOLDERS 2

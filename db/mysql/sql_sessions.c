@@ -141,6 +141,10 @@ static enum error_code sweep_sessions(struct adapter *adapter, struct session *s
             continue;
         if (victims <= VICTIMS_RECORD && !own_account)
             continue;
+        /* An account that all nodes share may be an administrator's; the nodes' own can only read the log. */
+        if (replication && !own_account && adapter->sql->spares_replicas &&
+            db_accounts_per_node(adapter->settings))
+            continue;
         if (victims == VICTIMS_BUSY_FOREIGN && only_commits(row[2], row[3]))
             continue;
         /* The row that an earlier worker has logged does no harm however late it comes, and on MariaDB a KILL

@@ -12,6 +12,7 @@ import pytest
 from clients import Load, Raw, Writer, create_orders, stalls, values
 from dbworker import Refused, now_us
 from priority import urgent
+from relay import Relay
 from sql_server import SINGLE_USER
 
 
@@ -388,6 +389,22 @@ def test_a_fence_that_is_asked_for_again_is_one_fence(server, worker):
     waiting.join(10)
     assert waiting.told and waiting.told != "ok"
     assert worker.tail().count("the database is fenced") == 1
+
+
+@pytest.mark.kinds("mariadb")
+def test_a_fence_spares_a_replica_that_logs_in(apart):
+    """Cut off between two statements, a receiver reconnects without its session's variables, and stops with error 1593 or 1595."""
+    first, second = apart
+    relay = Relay(first.server)
+    relay.hold = b"SET @slave_connect_state"
+    with contextlib.closing(relay.listener):
+        second.ask("follow", host=relay.host, port=relay.port, epoch=3)
+        assert relay.holding.wait(20)
+        (session,) = first.server.query("SELECT ID FROM information_schema.PROCESSLIST WHERE USER = 'mha4rdb_n2'")
+        assert first.ask("fence", reason="a test")["observation"]["fenced"]
+        relay.released.set()
+        second.catch_up(first.server)
+        assert session in first.server.query("SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump'")
 
 
 @pytest.mark.skipif(SINGLE_USER, reason="needs separate users; run as root")

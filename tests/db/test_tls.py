@@ -1,44 +1,15 @@
 """What goes over the network to a server without TLS, as a relay in between sees it."""
 
-import contextlib
 import os
-import socket
-import threading
 
 import pytest
 
+from relay import Relay
 from sql_server import REPLICATION_PASSWORD
 from test_replica import with_certificate
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
 WITHOUT_TLS = {"mariadb": "--skip-ssl", "mysql": "--tls-version="}
-
-
-class Relay:
-    """Listens on loopback in front of a server; .sent is all that clients sent to it."""
-
-    def __init__(self, server):
-        self.server, self.sent = server, b""
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.host, self.port = self.listener.getsockname()
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        with contextlib.suppress(OSError):  # closed
-            while True:
-                client, _ = self.listener.accept()
-                server = socket.create_connection((self.server.host, self.server.port))
-                threading.Thread(target=self.copy, args=(client, server, True), daemon=True).start()
-                threading.Thread(target=self.copy, args=(server, client, False), daemon=True).start()
-
-    def copy(self, source, target, keep):
-        with contextlib.suppress(OSError):
-            while data := source.recv(65536):
-                if keep:
-                    self.sent += data
-                target.sendall(data)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_WR)
 
 
 @pytest.fixture
