@@ -31,7 +31,6 @@
 #define RECEIVER_FAILS_US 5000000u
 /* The lag limit for a donor replica. */
 #define DONOR_LAG_MS 10000u
-#define DONOR_TIERS 6
 /* Drained for a removal that does not come. */
 #define DRAINED_US 120000000u
 
@@ -142,30 +141,45 @@ static unsigned donor_tier(const struct policy_input *input, const struct policy
     return 2 * distance + (node->id == input->state->primary.node);
 }
 
-/* A node that cannot donate does not say so beforehand, so each failure moves on to the next tier, and from the last to
- * the first. NULL: there is none now. */
+static bool is_better_donor(const struct policy_input *input, const struct policy_node *one,
+                            const struct policy_node *other)
+{
+    unsigned tier = donor_tier(input, one), other_tier = donor_tier(input, other);
+
+    if (tier != other_tier)
+        return tier < other_tier;
+    return policy_fresh_db(input, one)->lag_ms < policy_fresh_db(input, other)->lag_ms;
+}
+
+static bool may_donate(const struct policy_input *input, const struct policy_node *node)
+{
+    return node->id == input->state->primary.node || follows_primary(input, node);
+}
+
+/* A node that cannot donate does not say so beforehand, so each failure moves on to the next best, and from the last
+ * to the first. NULL: there is none now. */
 static const struct policy_node *choose_donor(const struct policy_input *input,
                                               const struct cluster_exclusion *exclusion)
 {
-    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
-    const struct policy_node *tiers[DONOR_TIERS] = {0};
+    const struct policy_node *donors[POLICY_NODES_MAX];
     unsigned count = 0;
 
     if (exclusion->donor) {
         const struct policy_node *asked = policy_find_node(input, exclusion->donor);
-        return asked && (asked == primary || follows_primary(input, asked)) ? asked : NULL;
+        return asked && may_donate(input, asked) ? asked : NULL;
     }
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        const struct policy_node **best = &tiers[donor_tier(input, node)];
-        if ((node == primary || follows_primary(input, node)) &&
-            (!*best || policy_fresh_db(input, node)->lag_ms < policy_fresh_db(input, *best)->lag_ms))
-            *best = node;
+        unsigned place = count;
+
+        if (!may_donate(input, node))
+            continue;
+        for (; place > 0 && is_better_donor(input, node, donors[place - 1]); place--)
+            donors[place] = donors[place - 1];
+        donors[place] = node;
+        count++;
     }
-    for (unsigned i = 0; i < DONOR_TIERS; i++)
-        if (tiers[i])
-            tiers[count++] = tiers[i];
-    return count ? tiers[input->rebuild_failures % count] : NULL;
+    return count ? donors[input->rebuild_failures % count] : NULL;
 }
 
 /* A donor sends one copy at a time. NULL: no other node is being rebuilt from it. */

@@ -21,10 +21,6 @@ def wsrep(db, name, address=None):
     return db.wait_sql("SHOW GLOBAL STATUS LIKE 'wsrep_%s'" % name, address)[0][1]
 
 
-def as_root(db, pod, statement):
-    return db.exec(pod, "/mha4rdb/bin/mha4rdb-kube", "sql", "-e", statement)
-
-
 def copied(db):
     """The pods whose present container has taken a whole copy."""
     return {pod for pod in db.pods() if "Proceeding with SST" in db.space.log(pod)}
@@ -64,14 +60,14 @@ def test_a_new_cluster_under_any_user(space):
         db.sql("INSERT INTO writes VALUES (1)", db.service("replicas"))
 
     donor, other = db.replicas()
-    as_root(db, donor, "SET GLOBAL wsrep_desync = ON")
+    db.as_root(donor, "SET GLOBAL wsrep_desync = ON")
     wait_for("a desynced pod is not ready", lambda: not holds(db.pods()[donor], "Ready"), 60, 0.5)
     wait_for("readers avoid it", lambda: db.endpoints("replicas") == {db.address(other)}, 60, 0.5)
     wait_for("the budget is used up", lambda: not space.get("poddisruptionbudgets", "shop-mha4rdb")["status"]["disruptionsAllowed"], 60, 0.5)
     with pytest.raises(Refused, match="disruption budget"):
         db.evict(other)
     db.wait_condition("UpToDate", "False", donor)
-    as_root(db, donor, "SET GLOBAL wsrep_desync = OFF")
+    db.as_root(donor, "SET GLOBAL wsrep_desync = OFF")
     db.verify()
     db.mhactl("check")
 

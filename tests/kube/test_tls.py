@@ -147,19 +147,14 @@ def store(space, data):
                             "data": {name: base64.b64encode(text.encode()).decode() for name, text in data.items()}})
 
 
-def as_root(db, pod, statement):
-    options = ["-Atc"] if db.engine == "postgresql" else ["-Ee"]
-    return db.exec(pod, "/mha4rdb/bin/mha4rdb-kube", "sql", *options, statement)
-
-
 def replication_verifies(db):
     pod = db.replicas()[0]
     if db.engine == "galera":
-        options = as_root(db, pod, "SELECT @@wsrep_provider_options")
+        options = db.as_root(pod, "SELECT @@wsrep_provider_options")
         return "socket.ssl = YES" in options and "socket.dynamic = true" not in options
     if db.engine == "postgresql":
-        return "sslmode=verify-full" in as_root(db, pod, "SELECT conninfo FROM pg_stat_wal_receiver")
-    return "SSL_Verify_Server_Cert: Yes" in as_root(db, pod, "SHOW REPLICA STATUS")
+        return "sslmode=verify-full" in db.as_root(pod, "SELECT conninfo FROM pg_stat_wal_receiver")
+    return "SSL_Verify_Server_Cert: Yes" in db.as_root(pod, "SHOW REPLICA STATUS")
 
 
 def fail_over(db):

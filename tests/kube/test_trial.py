@@ -100,22 +100,21 @@ def test_a_setting_that_shuts_everybody_out_is_taken_back(space):
     assert any("first, because no replica can follow it" in event["message"] for event in db.events())
 
 
-@pytest.mark.parametrize("server", ["galera", "mariadb"])
-def test_a_spec_that_breaks_copies_is_taken_back(space, server):
+@pytest.mark.parametrize("server, instances", [("galera", 3), ("mariadb", 3), ("mariadb", 5)])
+def test_a_spec_that_breaks_copies_is_taken_back(space, server, instances):
     """It passes its trial, for which no copy is needed. Once a volume is lost, the donors' spec is what matters."""
     space.create("configmaps", {"metadata": {"name": "tool"}, "data": {"broken": "#!/bin/sh\necho 'Illegal instruction' >&2\nexit 132\n"}})
-    db = space.start(server)
+    db = space.start(server, instances=instances)
     before = db.incarnations()
     db.change(podTemplate={"spec": {
         "volumes": [{"name": "tool", "configMap": {"name": "tool", "defaultMode": 0o755}}],
         "containers": [{"name": "database", "volumeMounts": [{"name": "tool", "subPath": "broken", "mountPath": "/usr/bin/mariadb-backup"}]}]}})
     wait_for("all have it", lambda: set(db.pods()) <= set(replaced(db, before)), 300, 0.5)
     db.wait_condition("UpToDate")
-    db.exec(db.primary(), "/mha4rdb/bin/mha4rdb-kube", "sql", "-e", "FLUSH LOCAL BINARY LOGS")
+    db.as_root(db.primary(), "FLUSH LOCAL BINARY LOGS")
 
     def purged():  # or MariaDB would need no copy
-        return "000001" not in db.exec(db.primary(), "/mha4rdb/bin/mha4rdb-kube", "sql", "-e",
-                                       "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY; SHOW BINARY LOGS")
+        return "000001" not in db.as_root(db.primary(), "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY; SHOW BINARY LOGS")
 
     wait_for("the first log is gone", purged, 60, 1)
     db.lose_volumes(db.replicas()[0])

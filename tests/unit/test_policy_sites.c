@@ -108,7 +108,7 @@ static void test_a_donor_nearby(void)
 {
     c_needs_a_donor();
     w.db[D].lag_ms = 500;
-    donors_are("baba");
+    donors_are("bdab");
     place(A, "east", false);
     place(B, "east", false);
     place(C, "west", false);

@@ -152,6 +152,10 @@ class Database:
     def exec(self, pod, *command, **options):
         return self.space.kubectl("exec", *["-i"] * ("input" in options), pod, "-c", "database", "--", *command, **options)
 
+    def as_root(self, pod, statement):
+        options = ["-Atc"] if self.engine == "postgresql" else ["-Ee"]
+        return self.exec(pod, "/mha4rdb/bin/mha4rdb-kube", "sql", *options, statement)
+
     def mhactl(self, *arguments, pod=None, **options):
         return self.exec(pod or self.primary(), "/mha4rdb/bin/mhactl", *arguments, **options)
 
