@@ -153,7 +153,7 @@ static bool is_to_go_back(const struct cluster *cluster, const json_t *plan, con
     const struct instance *subject = trial_subject(cluster, plan);
 
     return subject && instance != subject && is_failing(standing_of(cluster, instance)) &&
-           !has_proven_spec(plan, instance) && !object_at(subject->member, "copiesFail");
+           !has_proven_spec(plan, instance) && !object_flag(subject->member, "copiesFail");
 }
 
 /* A replica that is left from an earlier trial goes first, so that only one is ever at risk. */
@@ -224,7 +224,8 @@ const struct instance *trial_source_to_restart(const struct cluster *cluster, co
         if (instance_is_well(instance) && !object_is_terminating(instance->pod)) {
             followed = true;
             donor = may_be_the_cause(cluster, plan, instance) ? instance : donor;
-        } else if (has_new_spec(cluster, plan, instance) && object_flag(instance->member, "copiesFail")) {
+        } else if (has_new_spec(cluster, plan, instance) && object_flag(instance->member, "copiesFail") &&
+                   !object_flag(instance->member, "copying")) {
             uncopied = true;
         } else {
             coming = true; /* it may become a donor that helps */

@@ -89,9 +89,12 @@ static void explain_member(const Mha__NodeStatus *node, json_t *member)
     if (!rebuild[0] && node->database && node->database->state == MHA__DB_STATE__DB_UP &&
         !node->database->receiving)
         object_put(member, "disconnected", json_true());
-    /* One failure may be a restart's doing. While another copy is under way, the field is there but false. */
-    if (failed_copies(node) >= 2)
-        object_put(member, "copiesFail", json_boolean(is_between_copies(node)));
+    /* One failure may be a restart's doing. */
+    if (failed_copies(node) < 2)
+        return;
+    object_put(member, "copiesFail", json_true());
+    if (!is_between_copies(node))
+        object_put(member, "copying", json_true());
 }
 
 static json_t *list_members(const Mha__StatusReply *status)

@@ -19,6 +19,7 @@
  *   members          [{name, health, votes, well, reader}]; well: it votes, and replicates if it should.
  *                    One that is not well may have unreachable, disconnected (its server is up, and receives
  *                    nothing) and doing (its rebuild, or what its agent waits for).
+ *                    After two failed copies it has copiesFail, and copying while it tries again.
  *                    A Galera node that is heard also has inComponent: it may count for Galera's quorum.
  *                    One whose site is committed has zone
  *   mostAdvanced     the Galera node with the highest position, while all wait for a new group's first start

@@ -247,7 +247,7 @@ static void test_a_donor_that_cannot_start_is_not_restarted_again(void)
     start_pod(2);
     break_pod(2);
     EXPECT("");
-    set(member(1), "copiesFail", "false"); /* it tries again */
+    set(member(1), "copying", "true");
     EXPECT("");
 }
 
