@@ -193,7 +193,7 @@ static unsigned first_gone(const struct policy_tracker *tracker, const struct po
 /* It has just come in, and lacks what it missed while it changed over. */
 static bool is_catching_up(const struct policy_input *input, const struct policy_member *member)
 {
-    return member->lacks_since_us && input->now_us < member->joined_us + 2 * POLICY_CHANGE_OVER_US;
+    return member->lacks_since_us && input->now_us < member->free_us + 2 * POLICY_CHANGE_OVER_US;
 }
 
 /* The leaving node is needed while too few others acknowledge: commits would wait for the newcomer. */

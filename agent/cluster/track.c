@@ -12,6 +12,8 @@
 #define CALM_FORGOTTEN_US 300000000u
 /* Beyond an election timeout: a server that syncs to a slow disk is none that hangs. */
 #define STALL_US 500000u
+/* For a newcomer to apply its backlog, while no commit waits for it. */
+#define BACKLOG_US 60000000u
 
 /* What keeps a member of the sync set from acknowledging, or NULL. `at_once`: waiting longer cannot help. */
 static const char *member_trouble(const struct policy_input *input, const struct sync_member *member,
@@ -135,6 +137,17 @@ static bool has_stalled(const struct policy_tracker *tracker, const struct polic
     return member->stalled;
 }
 
+/* MariaDB applies all that it has received before it changes over, and receives nothing meanwhile. Dropped for that,
+ * it would change back, and have a backlog again at its next try. */
+static bool applies_backlog(const struct policy_input *input, const struct policy_member *member)
+{
+    const struct policy_node *node = policy_find_node(input, member->id);
+    const Mha__DbObservation *db = node ? policy_fresh_db(input, node) : NULL;
+
+    return db && member->joined_us && input->now_us < member->joined_us + BACKLOG_US && db->standby_account &&
+           db->receiver_stopped && db->applying && !db->drained;
+}
+
 static void track_member(struct policy_tracker *tracker, const struct policy_input *input,
                          const struct sync_member *who, struct policy_member *member)
 {
@@ -153,8 +166,8 @@ static void track_member(struct policy_tracker *tracker, const struct policy_inp
     member->due_us = member->trouble_since_us;
     if (trouble && !at_once) {
         member->due_us += input->settings.election_us;
-        if (member->joined_us && member->due_us < member->joined_us + POLICY_CHANGE_OVER_US)
-            member->due_us = member->joined_us + POLICY_CHANGE_OVER_US;
+        if (member->free_us && member->due_us < member->free_us + POLICY_CHANGE_OVER_US)
+            member->due_us = member->free_us + POLICY_CHANGE_OVER_US;
     }
 }
 
@@ -162,9 +175,11 @@ static void track_members(struct policy_tracker *tracker, const struct policy_in
 {
     const struct sync_set *sync = &input->state->sync;
     struct policy_member before[POLICY_NODES_MAX];
-    unsigned before_count = tracker->node_count;
+    unsigned before_count = tracker->node_count, sound = 0;
 
     memcpy(before, tracker->nodes, before_count * sizeof before[0]);
+    for (unsigned i = 0; i < before_count; i++)
+        sound += !before[i].trouble_since_us && cluster_sync_find(sync, before[i].id);
     for (unsigned i = 0; i < before_count; i++)
         if (before[i].trouble_since_us && !cluster_sync_find(sync, before[i].id) &&
             !cluster_exclusion_find(input->state, before[i].id) && before[i].id != input->state->restore.node)
@@ -176,9 +191,14 @@ static void track_members(struct policy_tracker *tracker, const struct policy_in
             continue;
         *member = (struct policy_member){.id = sync->members[i].node,
                                          .joined_us = tracker->members_known ? input->now_us : 0};
+        member->free_us = member->joined_us;
         for (unsigned j = 0; j < before_count; j++)
             if (before[j].id == member->id)
                 *member = before[j];
+        if (member->trouble_since_us && sound >= sync->acks && applies_backlog(input, member)) {
+            member->free_us = input->now_us;
+            member->lacks_since_us = 0;
+        }
         track_member(tracker, input, &sync->members[i], member);
         tracker->node_count++;
     }

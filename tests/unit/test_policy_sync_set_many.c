@@ -533,6 +533,51 @@ static void test_newcomer_changes_over(void)
     expect_acknowledging("c", false);
 }
 
+/* C has joined beside B, and has stopped its receiver to apply what it holds. */
+static void newcomer_has_a_backlog(void)
+{
+    group_is_well(3, DB_WAITS_ONE);
+    sync_is(2, 1);
+    acknowledgers_at_a("b");
+    decide();
+    sync_is(3, 1);
+    acknowledgers_at_a("bc");
+    stands_by(C, true);
+    w.db[C].receiving = w.db[C].drained = false;
+    w.db[C].receiver_stopped = w.db[C].standby_account = true;
+    w.db[C].received = (char *)"0-1-9";
+    w.db[C].executed = (char *)"0-1-2";
+    decide();
+}
+
+static bool is_due_after(uint64_t id, unsigned seconds)
+{
+    const struct policy_member *member = &w.tracker.nodes[id - B];
+
+    for (unsigned i = 0; i < 2 * seconds; i++) {
+        later(500000);
+        decide();
+    }
+    return member->trouble_since_us && member->due_us <= w.input.now_us;
+}
+
+/* Dropped, it would change back, and have as much to apply at its next try. */
+static void test_newcomer_applies_its_backlog_first(void)
+{
+    newcomer_has_a_backlog();
+    CU_ASSERT_FALSE(is_due_after(C, 20));
+    w.db[C].drained = true;
+    CU_ASSERT_FALSE(is_due_after(C, 1));
+    CU_ASSERT_TRUE(is_due_after(C, 2));
+
+    newcomer_has_a_backlog();
+    CU_ASSERT_TRUE(is_due_after(C, 70));
+
+    newcomer_has_a_backlog(); /* commits wait for it */
+    w.db[B].receiving = false;
+    CU_ASSERT_TRUE(is_due_after(C, 3));
+}
+
 /* Without its word who may acknowledge, no commit waits for a replica of several. */
 static void test_adapter_that_does_not_tell(void)
 {
@@ -644,6 +689,7 @@ int main(void)
         {"the first member is prepared", test_first_member_is_prepared},
         {"an interrupted raise is tried again soon", test_interrupted_raise},
         {"a newcomer has a while to change over", test_newcomer_changes_over},
+        {"a newcomer applies its backlog first", test_newcomer_applies_its_backlog_first},
         {"an adapter that does not tell who may acknowledge", test_adapter_that_does_not_tell},
         {"durability = available: commits wait for nobody", test_available},
     };
