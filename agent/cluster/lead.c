@@ -329,6 +329,37 @@ static void take_over_as_primary(struct policy_tracker *tracker, const struct po
     policy_sync_after_promotion(input, &output->command.sync);
 }
 
+/* A force ends with the promotion that it asked for; else here: it must not outlive the situation in which it
+ * was given. true: it ended. */
+static bool end_force(struct policy_tracker *tracker, const struct policy_input *input,
+                      struct policy_output *output)
+{
+    const struct cluster_force *force = &input->state->force;
+    const struct policy_node *target = policy_find_node(input, force->node);
+    char why[POLICY_WHY_BYTES];
+    const char *outcome = NULL;
+
+    if (!force->id || output->propose)
+        return false;
+    if (policy_serving_here(input) && input->db && input->db->open) {
+        outcome = "the old primary is serving again";
+        tracker->force_useless_since_us = 0;
+    } else if (target && policy_node_reachable(input, target) &&
+               policy_promotable(input, target, why, sizeof why)) {
+        tracker->force_useless_since_us = 0;
+    } else if (tracker->force_useless_since_us == 0) {
+        tracker->force_useless_since_us = input->now_us;
+    } else if (input->now_us - tracker->force_useless_since_us >= 2 * input->settings.election_us) {
+        outcome = "its target cannot be used";
+    }
+    if (!outcome)
+        return false;
+    output->propose = true;
+    output->command = (struct cluster_command){.kind = COMMAND_FORCE_END, .id = force->id};
+    snprintf(output->command.text, sizeof output->command.text, "failed: %s", outcome);
+    return true;
+}
+
 void policy_lead(struct policy_tracker *tracker, const struct policy_input *input,
                  struct policy_output *output)
 {
@@ -341,7 +372,7 @@ void policy_lead(struct policy_tracker *tracker, const struct policy_input *inpu
         policy_set_reason(output, "elected; the first entry of the term is not committed yet");
         return;
     }
-    if (!tracker->breached && policy_end_force(tracker, input, output))
+    if (!tracker->breached && end_force(tracker, input, output))
         return;
     if (input->state->primary.node == 0) {
         policy_first_start(input, output);

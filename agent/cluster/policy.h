@@ -28,7 +28,8 @@
  *   stuck_commits.c  the leader: commits wait, and no remedy has helped
  *   verify.c         servers that lack what a promotion counted on, or have left the cluster's history
  *   doubt.c          nodes whose data may differ from what was acknowledged
- *   requests.c       the leader: switchover, pause, forced failover, settings, who may leave the group
+ *   switchover.c     the primary hands over to another node
+ *   requests.c       the leader: which of an operator's requests it accepts
  *   rebuild.c        rebuilding databases and draining nodes
  *   restore.c        a backup takes the place of the cluster's data
  *   maintenance.c    nodes that are kept out during work on their hosts

@@ -293,7 +293,7 @@ void policy_measure_change(const struct policy_tracker *tracker, const struct po
 /* The requester of a change of this kind. */
 const char *policy_asked_by(const struct cluster_state *state, Mha__ChangeKind kind);
 
-/* ---- lead.c, serve.c, sync_set.c, requests.c, follow.c ---- */
+/* ---- lead.c, serve.c, sync_set.c, switchover.c, requests.c, follow.c ---- */
 
 void policy_lead(struct policy_tracker *tracker, const struct policy_input *input,
                  struct policy_output *output);
@@ -311,8 +311,9 @@ bool policy_join_closed(const struct policy_tracker *tracker, const struct polic
 /* true: a switchover has taken the next step, or waits for something. */
 bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_input *input,
                             struct policy_output *output);
-bool policy_end_force(struct policy_tracker *tracker, const struct policy_input *input,
-                      struct policy_output *output);
+/* A replica outside the sync set that could join it at the same k. A far one may be the first: none of its site is
+ * a member otherwise. */
+bool policy_may_join(const struct policy_input *input, const struct policy_node *node);
 /* ---- of those, what every mode uses (mode.h) ---- */
 
 typedef bool policy_promotion_rule(const struct policy_input *input, const struct policy_node *node,
