@@ -168,6 +168,54 @@ static void explain_takeover(const struct policy_input *input, struct site_failo
     }
 }
 
+/* What would end this host's priority "never" and its exclusion. A rebuild that has touched its data stays. */
+static unsigned list_lifts(const struct policy_input *input, const struct policy_node *host,
+                           struct cluster_command lifts[2])
+{
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, host->id);
+    const Mha__NodeReport *report = host->report;
+    unsigned count = 0;
+
+    if (policy_never_promoted(input, host)) {
+        lifts[count] = (struct cluster_command){
+            .kind = COMMAND_PRIORITY, .node = host->id, .priority.value = PRIORITY_DEFAULT};
+        snprintf(lifts[count++].priority.name, sizeof lifts->priority.name, "%s", host->name);
+    }
+    if (exclusion && report && !report->rebuild_unfinished && !(report->rebuild && report->rebuild->phase[0]))
+        lifts[count++] = (struct cluster_command){
+            .kind = COMMAND_EXCLUSION_END, .id = exclusion->id, .text = "failed: its site took over"};
+    return count;
+}
+
+/* The commands that let such a host in again need a leader, so the cluster could never be used again. */
+static bool choose_among_kept_out(const struct policy_input *input, const struct site_failover *asked,
+                                  struct site_failover_plan *plan, char *error, size_t size)
+{
+    struct cluster_state state = *input->state;
+    struct policy_input lifted = *input;
+    const struct policy_node *chosen;
+
+    lifted.state = &state;
+    for (const struct policy_node *host = input->nodes; host < input->nodes + input->node_count; host++)
+        for (unsigned i = is_host_in(input, host, asked->site) ? list_lifts(input, host, plan->lifts) : 0;
+             i-- > 0;)
+            cluster_state_apply(&state, &plan->lifts[i]);
+    if (!choose_survivor(&lifted, asked, plan, error, size))
+        return false;
+    chosen = policy_find_node(input, plan->command.node);
+    plan->lift_count = list_lifts(input, chosen, plan->lifts);
+    if (policy_never_promoted(input, chosen))
+        text_append(
+            plan->loss, sizeof plan->loss,
+            "The priority of %s would be raised from \"never\" to %u, as no other host can take over.\n",
+            chosen->name, PRIORITY_DEFAULT);
+    if (cluster_exclusion_find(input->state, chosen->id))
+        text_append(
+            plan->loss, sizeof plan->loss, "The %s of %s would end, as no other host can take over.\n",
+            policy_maintenance(input->state, chosen->id) ? "maintenance" : "rebuild or drain", chosen->name);
+    return true;
+}
+
 static bool plan_takeover(const struct policy_input *input, const struct site_failover *asked,
                           struct site_failover_plan *plan, char *error, size_t size)
 {
@@ -190,7 +238,8 @@ static bool plan_takeover(const struct policy_input *input, const struct site_fa
     after.raft = &raft;
     after.nodes = nodes;
     after.self = &nodes[input->self - input->nodes];
-    if (choose_survivor(&after, &forced, plan, error, size)) {
+    if (choose_survivor(&after, &forced, plan, error, size) ||
+        choose_among_kept_out(&after, &forced, plan, error, size)) {
         explain_takeover(input, plan);
         return true;
     }

@@ -16,9 +16,11 @@ struct site_failover {
 };
 
 struct site_failover_plan {
+    unsigned lift_count;
+    struct cluster_command lifts[2]; /* before `command`: they end what keeps its node from being promoted */
     struct cluster_command command;
-    unsigned
-        voter_count; /* of a new generation (common/group/generation.h); 0: the leader proposes the command */
+    /* Of a new generation (common/group/generation.h); 0: the leader proposes the command. */
+    unsigned voter_count;
     const char *voters[POLICY_NODES_MAX];
     char loss[2048]; /* in lines for a person; also after most refusals */
 };

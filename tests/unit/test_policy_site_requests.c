@@ -247,6 +247,71 @@ static void test_a_takeover(void)
     CU_ASSERT_FALSE(is_planned("far", true));
 }
 
+/* As seen from `self`, which has no leader. The first `gone` hosts, and the arbiter, are silent. */
+static void site_is_lost(const char *letters, uint64_t self, unsigned gone)
+{
+    layout_is(letters);
+    seen_from(self);
+    w.raft = (struct raft_status){.term = TERM, .waits_for = ""};
+    for (unsigned i = 0; i < w.input.node_count; i++)
+        if (i < gone || w.nodes[i].arbiter)
+            w.nodes[i].heard_us = w.nodes[i].reported_us = NOW_US - 9 * E_US;
+}
+
+static void take_over_as_planned(void)
+{
+    for (unsigned i = 0; i < plan.lift_count; i++)
+        CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &plan.lifts[i]));
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &plan.command));
+    CU_ASSERT(policy_promotable(&w.input, &w.nodes[plan.command.node - 1], error, sizeof error));
+}
+
+/* The usual remedies need a leader. */
+static void test_a_takeover_by_hosts_that_are_kept_out(void)
+{
+    struct cluster_command aside = {.kind = COMMAND_EXCLUSION,
+                                    .node = C,
+                                    .aside = MHA__ASIDE_KIND__ASIDE_DRAIN,
+                                    .by_operator = true,
+                                    .text = CLUSTER_MAINTENANCE};
+
+    site_is_lost("eeff", C, 2);
+    w.state.priorities[w.state.priority_count++] = (struct cluster_priority){"d", PRIORITY_NEVER};
+    w.db[D].received = (char *)"0-1-12";
+    CU_ASSERT(is_planned("far", false) && plan.command.node == C && plan.lift_count == 0);
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &aside));
+    CU_ASSERT_FATAL(is_planned("far", false));
+    CU_ASSERT_PTR_NOT_NULL(strstr(plan.loss, "The priority of d would be raised from \"never\" to 1"));
+    take_over_as_planned();
+    CU_ASSERT_PTR_NOT_NULL(cluster_exclusion_find(&w.state, C));
+
+    site_is_lost("eef", C, 2);
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &aside));
+    CU_ASSERT_FATAL(is_planned("far", false));
+    CU_ASSERT_PTR_NOT_NULL(strstr(plan.loss, "The maintenance of c would end"));
+    take_over_as_planned();
+
+    site_is_lost("eef", C, 2);
+    aside.aside = MHA__ASIDE_KIND__ASIDE_REBUILD;
+    aside.text[0] = '\0';
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &aside));
+    w.report[C].rebuild_unfinished = true;
+    CU_ASSERT_FALSE(is_planned("far", false));
+    w.report[C].rebuild_unfinished = false;
+    CU_ASSERT_FATAL(is_planned("far", false));
+    take_over_as_planned();
+}
+
+/* Its site has fewer votes than the one that is lost. */
+static void test_a_takeover_by_the_primary(void)
+{
+    site_is_lost("eww", A, 0);
+    for (unsigned id = B; id <= C; id++)
+        w.nodes[id - 1] = (struct policy_node){.id = id, .name = w.nodes[id - 1].name};
+    w.db[A].open = false;
+    CU_ASSERT(is_planned("east", false) && plan.command.node == A);
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -258,6 +323,8 @@ int main(void)
         {"a target that gets no vote", test_a_target_that_gets_no_vote},
         {"a plain switchover stays near", test_a_plain_switchover_stays_near},
         {"a takeover", test_a_takeover},
+        {"a takeover by hosts that are kept out", test_a_takeover_by_hosts_that_are_kept_out},
+        {"a takeover by the primary", test_a_takeover_by_the_primary},
     };
 
     return run_policy_tests("policy: requests for sites", tests, sizeof tests / sizeof tests[0]);

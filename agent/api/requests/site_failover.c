@@ -75,6 +75,8 @@ bool site_failover_accept(struct agent *agent, const Mha__ControlRequest *asked,
     if (!sound || failover->explain || plan.voter_count == 0)
         return sound;
     snprintf(plan.command.by, sizeof plan.command.by, "%s", asked->by);
+    for (unsigned i = 0; i < plan.lift_count; i++)
+        cluster_state_apply(&log.state, &plan.lifts[i]);
     found_generation(agent, &log.state, &plan, out);
     return false;
 }
