@@ -69,7 +69,8 @@ static void found_generation(struct raft_group *group, const struct queue *queue
                              const Mha__StatusReply *status)
 {
     struct packed_queue packed = {.buffer.append = append_bytes};
-    struct group_founding founding = {0};
+    struct group_founding founding = {.at_s =
+                                          status->generation_s}; /* so the same side wins in both groups */
     struct group_member member;
     struct error err;
     enum error_code code = pack_whole_log(group, queue, &packed, &err);
@@ -100,17 +101,17 @@ void survival_step(struct survival *survival, const struct jobs_cluster *cluster
     uint64_t now_us = clock_now_us(), since_us = survival->leaderless_us;
 
     survival->leaderless_us = 0;
-    if (!status || status->generations <= survival->outlived || !group_formed(cluster->group))
+    if (!status || status->generation_s <= survival->outlived || !group_formed(cluster->group))
         return;
     snprintf(path, sizeof path, "%s/" OUTLIVED_FILE, cluster->settings->data_dir);
     note_read(path, text, sizeof text);
     survival->outlived = (unsigned)strtoul(text, NULL, 10);
-    if (survival->outlived < group_generations(cluster->group))
-        survival->outlived = group_generations(cluster->group);
-    if (status->generations <= survival->outlived)
+    if (survival->outlived < group_generation_s(cluster->group))
+        survival->outlived = group_generation_s(cluster->group);
+    if (status->generation_s <= survival->outlived)
         return;
     if (raft->leader) {
-        survival->outlived = status->generations;
+        survival->outlived = status->generation_s;
         if (!note_write_public(path, SPRINTF("%u\n", survival->outlived)))
             log_warning("%s cannot be written", path);
     } else if (primary && primary->self) {

@@ -11,7 +11,7 @@
 
 /* Zeroed at first. */
 struct survival {
-    unsigned outlived;      /* generations of the agents' group */
+    unsigned outlived;      /* the generation_s of the agents' group */
     uint64_t leaderless_us; /* since when this host has been the one to act; 0: it is not */
 };
 

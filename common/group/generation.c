@@ -4,27 +4,34 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/log.h"
 #include "common/group/formation.h"
 
-/* At 10,000 entries a second they last for 55 years. */
-#define GENERATION_INDEXES ((uint64_t)1 << 44)
-#define GENERATIONS_MAX (1u << 18) /* Raft takes no index that is much higher */
+/* A generation is named by its first index: the second of its founding, then the founder's place. One that is a second
+ * later stays ahead of it for a day, at 10,000 entries a second. */
+#define PLACE_INDEXES ((uint64_t)1 << 26)
+#define SECOND_INDEXES (PLACE_INDEXES * RAFT_MEMBERS_MAX)
+/* Two that take over apart from each other start from the same term. */
+#define PLACE_TERMS 20
 
-uint64_t generation_of(uint64_t index)
+bool generation_lacks_state(const struct wire_snapshot *snapshot)
 {
-    return index / GENERATION_INDEXES;
+    return snapshot->last_index == snapshot->membership.generation;
 }
 
-bool generation_begins_at(uint64_t index)
+uint32_t group_generation_s(const struct raft_group *group)
 {
-    return index % GENERATION_INDEXES == 0;
+    return (uint32_t)(group->membership.generation / SECOND_INDEXES);
 }
 
-unsigned group_generations(const struct raft_group *group)
+static uint64_t end_of_own_log(struct raft_group *group)
 {
-    return (unsigned)(generation_of(group->snapshot_index) / RAFT_MEMBERS_MAX);
+    struct raft_status status;
+
+    group_status(group, &status);
+    return status.last_index;
 }
 
 static enum error_code keep_old_log(struct raft_group *group, struct error *err)
@@ -34,7 +41,7 @@ static enum error_code keep_old_log(struct raft_group *group, struct error *err)
     engine_take_output(group);
     if (!group->formed)
         return ERR_OK;
-    snprintf(name, sizeof name, GENERATION_PREFIX "%" PRIu64, generation_of(group->snapshot_index));
+    snprintf(name, sizeof name, GENERATION_PREFIX "%" PRIu64, group->membership.generation / PLACE_INDEXES);
     if (store_copy(group->store, name, err) != ERR_OK)
         return error_prefix(err, "no copy can be kept of the log from before the takeover");
     log_notice("cluster \"%s\": the log from before the takeover is kept in the folder %s", group->cluster,
@@ -82,17 +89,18 @@ enum error_code group_found_generation(struct raft_group *group, const struct gr
         .membership = group->membership, .state = founding->state, .state_size = founding->state_size};
     const struct group_membership_member *self = group_membership_by_id(&snapshot.membership, group->id);
     struct raft_status status;
-    uint64_t generation;
+    uint64_t second, place;
     enum error_code code;
 
     if (group->failed || !self || group->removed || group_only_votes(group) || group->cannot_apply[0])
         return error_set(err, ERR_REFUSED, "%s is no working member with a database; see mhactl status",
                          group->name);
-    generation = (group_generations(group) + 1) * (uint64_t)RAFT_MEMBERS_MAX +
-                 (uint64_t)(self - snapshot.membership.members);
     group_status(group, &status);
-    snapshot.last_index = generation * GENERATION_INDEXES + 1;
-    snapshot.last_term = status.term + GENERATION_TERM_GAP;
+    second = MAX(founding->at_s, status.last_index / SECOND_INDEXES + 1);
+    place = (uint64_t)(self - snapshot.membership.members);
+    snapshot.membership.generation = second * SECOND_INDEXES + place * PLACE_INDEXES;
+    snapshot.last_index = snapshot.membership.generation + 1;
+    snapshot.last_term = status.term + GENERATION_TERM_GAP + place * PLACE_TERMS;
     memset(&snapshot.membership.joining, 0, sizeof snapshot.membership.joining);
     for (unsigned i = 0; i < snapshot.membership.count; i++) {
         struct group_membership_member *member = &snapshot.membership.members[i];
@@ -120,13 +128,13 @@ static bool is_of_our_group(const struct raft_group *group, const struct wire_he
 
 bool generation_follow(struct raft_group *group, const struct wire_hello *hello, bool limited)
 {
-    uint64_t generation = generation_of(hello->membership_index);
+    uint64_t generation = hello->membership.generation;
     struct wire_snapshot snapshot = {
-        .last_index = generation * GENERATION_INDEXES, .last_term = 1, .membership = hello->membership};
+        .last_index = generation, .last_term = 1, .membership = hello->membership};
     struct error err;
 
-    if (limited || !hello->formed || generation >= GENERATIONS_MAX ||
-        generation <= generation_of(group->snapshot_index) || !is_of_our_group(group, hello))
+    if (limited || !hello->formed || generation / SECOND_INDEXES > UINT32_MAX ||
+        generation <= end_of_own_log(group) || !is_of_our_group(group, hello))
         return false;
     /* With a vote it would campaign, and others that have no state either might elect it. */
     for (unsigned i = 0; i < snapshot.membership.count; i++)
@@ -146,7 +154,7 @@ bool generation_follow(struct raft_group *group, const struct wire_hello *hello,
 void generation_judge(const struct raft_group *group, const struct wire_hello *hello,
                       char why[WIRE_REFUSED_BYTES])
 {
-    uint64_t ours = generation_of(group->snapshot_index), theirs = generation_of(hello->membership_index);
+    uint64_t ours = group->membership.generation, theirs = hello->membership.generation;
 
     if (hello->formed && (group->formed ? ours != theirs : theirs > 0))
         snprintf(why, WIRE_REFUSED_BYTES,

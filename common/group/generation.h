@@ -3,17 +3,18 @@
  * On an operator's word one member founds a new *generation*: its own state, with other voters. This is not Raft,
  * and what only the others had committed is lost.
  *
- * Each generation has its own range of indexes, so the snapshot on disk and the index in a greeting both say which
- * it is, and neither format knows of it. Members of different generations refuse each other. But one that is greeted
- * by a database host of a later generation follows at once: it keeps a copy of its log in the folder generation-N,
- * and begins again with no state and no vote, until the leader's snapshot comes. It keeps its promises, so no leader
- * is elected with its vote before a lease that it supported has ended.
+ * The membership names its generation, whose indexes lie beyond those of all earlier ones. Members of different
+ * generations refuse each other. But one that is greeted by a database host of a later generation follows at once: it
+ * keeps a copy of its log in the folder generation-N, and begins again with no state and no vote, until the leader's
+ * snapshot comes. It keeps its promises, so no leader is elected with its vote before a lease that it supported has
+ * ended.
  *
- * Of two that are founded at once, one is the later, by the founder's place among the members.
+ * Of two whose founders did not know of each other, the later by their wall clocks wins, since its operator was told that
+ * all others lose their writes. Within a second, the founders' places among the members decide.
  *
- * The terms go on GENERATION_TERM_GAP higher, so that a side that was only cut off has not used them. It cannot be much
- * more, as PostgreSQL needs a file for each timeline that is skipped. A member that follows raises its own term too.
- * So if the old side has come even further, the new one ends up beyond it. */
+ * The terms go on at least GENERATION_TERM_GAP higher, so that a side that was only cut off has not used them. It
+ * cannot be much more, as PostgreSQL needs a file for each timeline that is skipped. A member that follows raises its
+ * own term too. So if the old side has come even further, the new one ends up beyond it. */
 #ifndef MHA_GROUP_GENERATION_H
 #define MHA_GROUP_GENERATION_H
 
@@ -26,13 +27,14 @@ struct group_founding {
     const char *voters[RAFT_MEMBERS_MAX]; /* beside this member; all others become voteless */
     const void *state;                    /* as pack_state would give it after all of the log (unapplied.h) */
     size_t state_size;
+    uint32_t at_s; /* the wall clock */
 };
 
 /* `restore_state` follows, with that state. Not from inside `apply`. ERR_REFUSED: this member cannot found one. Any
  * other error is the disk's or the memory's, and may end the member. */
 enum error_code group_found_generation(struct raft_group *group, const struct group_founding *founding,
                                        struct error *err);
-/* How many have been founded, one after another. */
-unsigned group_generations(const struct raft_group *group);
+/* When this one was founded: its `at_s`, or later if it had to be beyond the one before. 0: it is the first. */
+uint32_t group_generation_s(const struct raft_group *group);
 
 #endif

@@ -308,9 +308,8 @@ void addresses_tick(struct peer *peer, uint64_t now_us);
 void change_step(struct raft_group *group, uint64_t now_us);
 
 /* ---- generation.c ---- */
-uint64_t generation_of(uint64_t index);
-/* A snapshot with that index has a membership, but no state. */
-bool generation_begins_at(uint64_t index);
+/* It has only a membership: the group's first, or that of a member that has just followed. */
+bool generation_lacks_state(const struct wire_snapshot *snapshot);
 /* Before a greeting is judged. true: it is of a later generation; all connections have been reset, and this member has
  * followed, or failed. */
 bool generation_follow(struct raft_group *group, const struct wire_hello *hello, bool limited);

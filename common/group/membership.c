@@ -105,7 +105,7 @@ static bool same_member(const struct group_membership_member *a, const struct gr
 
 bool group_membership_equal(const struct group_membership *a, const struct group_membership *b)
 {
-    if (a->count != b->count || !same_member(&a->joining, &b->joining))
+    if (a->count != b->count || a->generation != b->generation || !same_member(&a->joining, &b->joining))
         return false;
     for (unsigned i = 0; i < a->count; i++)
         if (!same_member(&a->members[i], &b->members[i]))

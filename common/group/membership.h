@@ -23,6 +23,7 @@ struct group_membership {
     unsigned count;
     struct group_membership_member members[RAFT_MEMBERS_MAX]; /* ascending ids, each id and name once */
     struct group_membership_member joining;                   /* to be added by the next change; id 0: none */
+    uint64_t generation;                                      /* generation.h */
 };
 
 /* A copy, at its place by id. ERR_INVALID: id 0, an id or name that is there already, a name with other

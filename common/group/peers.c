@@ -204,7 +204,7 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
         net_conn_close(peer->conn); /* an older one, from before it dialled again */
     }
     peer->conn = conn;
-    peer->generation = generation_of(hello->membership_index);
+    peer->generation = hello->membership.generation;
     peer->has_arbiter_key = limited;
     for (unsigned i = 0; i < keys->count; i++)
         peer->has_arbiter_key |= keys->for_arbiter[i];
@@ -239,7 +239,7 @@ static void on_member_frame(struct peer *peer, const struct net_conn *conn, stru
         refusals_log(&group->refusals, clock_now_us(), net_conn_peer_address(conn), why_not);
         return;
     }
-    if (peer->generation != generation_of(group->snapshot_index))
+    if (peer->generation != group->membership.generation)
         return; /* one of the two was not formed when they greeted */
     peer->heard_us = clock_now_us();
     switch (frame->kind) {

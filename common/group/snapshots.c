@@ -45,7 +45,7 @@ void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot)
     group->snapshot_index = snapshot->last_index;
     group->snapshot_bytes = snapshot->state_size;
     group->snapshot_membership = snapshot->membership;
-    if (generation_begins_at(snapshot->last_index)) {
+    if (generation_lacks_state(snapshot)) {
         group->applied_index = snapshot->last_index;
         group->applied_term = 0;
         wire_free_snapshot(snapshot);
@@ -169,7 +169,7 @@ enum error_code snapshots_pack(const struct raft_group *group, const struct wire
     uint8_t digest[SHA256_DIGEST_LENGTH], *sealed;
 
     TRY(wire_pack_snapshot(snapshot, bytes, err));
-    if (generation_begins_at(snapshot->last_index)) /* it is sent to nobody, and an arbiter cannot seal */
+    if (generation_lacks_state(snapshot)) /* it is sent to nobody, and an arbiter cannot seal */
         return ERR_OK;
     sealed = malloc(GROUP_SEAL_BYTES + bytes->size);
     if (sealed) {

@@ -48,6 +48,7 @@ void wire_membership_to_proto(const struct group_membership *membership, struct 
     }
     out->message.n_members = membership->count;
     out->message.members = out->pointers;
+    out->message.generation = membership->generation;
     if (membership->joining.id != 0) {
         member_to_proto(&membership->joining, &out->joining);
         out->message.joining = &out->joining;
@@ -73,6 +74,7 @@ enum error_code wire_membership_from_proto(const Mha__Membership *message, struc
     memset(out, 0, sizeof *out);
     if (!message || message->n_members == 0)
         return error_set(err, ERR_INVALID, "a membership without members");
+    out->generation = message->generation;
     for (size_t i = 0; i < message->n_members; i++) {
         struct group_membership_member member = {0};
         TRY(member_from_proto(message->members[i], &member, err));

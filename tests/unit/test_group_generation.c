@@ -11,6 +11,8 @@
 
 enum { EAST1, EAST2, WEST1, WEST2, ARBITER, COUNT };
 
+#define NOON_S 1798804800u
+
 static struct node nodes[COUNT];
 
 static bool three_vote(struct node *all, unsigned count)
@@ -60,15 +62,20 @@ static void add_entry(void *context, const void *data, size_t size)
     founding->state_size += size;
 }
 
-static void take_over(struct node *node)
+static void take_over_at(struct node *node, uint32_t at_s, bool alone)
 {
     static char state[APPLIED_MAX];
-    struct group_founding founding = {2, {"db3", "db4"}, state, node->applied_count};
+    struct group_founding founding = {alone ? 0 : 2, {"db3", "db4"}, state, node->applied_count, at_s};
     struct error err;
 
     memcpy(state, node->applied, node->applied_count);
     group_visit_unapplied(node->group, add_entry, &founding);
     CU_ASSERT_EQUAL_FATAL(group_found_generation(node->group, &founding, &err), ERR_OK);
+}
+
+static void take_over(struct node *node)
+{
+    take_over_at(node, NOON_S, false);
 }
 
 static bool all_follow_west(struct node *all, unsigned count)
@@ -79,7 +86,7 @@ static bool all_follow_west(struct node *all, unsigned count)
         if (!all[i].group)
             continue;
         group_status(all[i].group, &status);
-        if (!status.current || group_generations(all[i].group) != 1 ||
+        if (!status.current || group_generation_s(all[i].group) == 0 ||
             (status.leader != group_id(all[WEST1].group) && status.leader != group_id(all[WEST2].group)))
             return false;
     }
@@ -135,7 +142,7 @@ static void the_old_side_returns(void)
 static bool has_followed(struct node *node, unsigned count)
 {
     (void)count;
-    return group_generations(node->group) == 1;
+    return group_generation_s(node->group) == NOON_S;
 }
 
 static uint64_t term_of(const struct node *node)
@@ -186,15 +193,62 @@ static void two_at_once(void)
     take_over(&nodes[WEST1]);
     take_over(&nodes[WEST2]);
     check_all_are_alike();
-    CU_ASSERT_EQUAL(generation_of(nodes[WEST1].group->snapshot_index),
-                    generation_of(nodes[WEST2].group->snapshot_index));
+    CU_ASSERT_EQUAL(nodes[WEST1].group->membership.generation, nodes[WEST2].group->membership.generation);
+    close_all();
+}
+
+/* Each is alone when it takes over. The first comes back after the second has been serving. */
+static void the_later_takeover_wins(void)
+{
+    for (int has_lower_place = 0; has_lower_place < 2; has_lower_place++) {
+        struct node *earlier, *later;
+        uint64_t earlier_term;
+        unsigned shared;
+
+        start_sites(3);
+        shared = expected;
+        earlier =
+            &nodes[(group_id(nodes[WEST1].group) < group_id(nodes[WEST2].group)) == has_lower_place ? WEST1
+                                                                                                    : WEST2];
+        later = &nodes[earlier == &nodes[WEST1] ? WEST2 : WEST1];
+        close_east();
+        close_node(later);
+        take_over_at(earlier, NOON_S - 60, true);
+        propose(earlier, 1, 'e');
+        earlier_term = term_of(earlier);
+        close_node(earlier);
+        expected = shared;
+        open_node(later);
+        take_over_at(later, NOON_S, true);
+        propose(later, 1, 'l');
+        CU_ASSERT_NOT_EQUAL(term_of(later),
+                            earlier_term); /* PostgreSQL would have two timelines of one number */
+        open_node(earlier);
+        earlier->forgets = later->forgets = true;
+        CU_ASSERT_FATAL(wait_until(all_follow_west, nodes, COUNT, WAIT_MS));
+        CU_ASSERT_EQUAL(later->applied[shared], 'l');
+        CU_ASSERT_EQUAL(earlier->applied[shared], 'l');
+        close_all();
+    }
+}
+
+static void a_clock_that_is_behind(void)
+{
+    start_sites(3);
+    close_east();
+    take_over(&nodes[WEST1]);
+    check_all_are_alike();
+    take_over_at(&nodes[WEST2], 0, false);
+    CU_ASSERT_EQUAL(group_generation_s(nodes[WEST2].group), NOON_S + 1);
+    check_all_are_alike();
+    CU_ASSERT_EQUAL(group_generation_s(nodes[WEST1].group), NOON_S + 1);
     close_all();
 }
 
 /* Only the founder has the state: https://github.com/etcd-io/etcd/pull/13213 */
 static void nobody_leads_without_the_state(void)
 {
-    struct group_founding all = {3, {"db1", "db3", "db4"}, nodes[WEST1].applied, 0};
+    struct group_founding all = {3, {"db1", "db3", "db4"}, nodes[WEST1].applied, 0, NOON_S};
     struct error err;
 
     start_sites(3);
@@ -225,7 +279,7 @@ static void an_arbiter_ends_no_generation(void)
     close_node(&nodes[WEST2]);
     open_node(&nodes[EAST1]);
     run_ms(2 * ELECTION_US / 1000);
-    CU_ASSERT_EQUAL(group_generations(nodes[EAST1].group), 0);
+    CU_ASSERT_EQUAL(group_generation_s(nodes[EAST1].group), 0);
     CU_ASSERT_PTR_NOT_NULL(strstr(trouble(&nodes[EAST1], "xarb", NULL), "db1 has not followed"));
     CU_ASSERT_FALSE(has_leader(nodes, COUNT));
     close_all();
@@ -269,6 +323,8 @@ int main(void)
     CU_ADD_TEST(suite, the_old_side_returns);
     CU_ADD_TEST(suite, the_old_side_was_only_cut_off);
     CU_ADD_TEST(suite, two_at_once);
+    CU_ADD_TEST(suite, the_later_takeover_wins);
+    CU_ADD_TEST(suite, a_clock_that_is_behind);
     CU_ADD_TEST(suite, nobody_leads_without_the_state);
     CU_ADD_TEST(suite, an_arbiter_ends_no_generation);
     CU_ADD_TEST(suite, lost_hosts_are_replaced_and_removed);

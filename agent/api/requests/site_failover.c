@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "agent/cluster/site_requests.h"
+#include "common/base/clock.h"
 #include "common/base/message.h"
+#include "common/base/moment.h"
 #include "common/group/generation.h"
 #include "common/group/unapplied.h"
 
@@ -27,7 +29,8 @@ static void apply_to_copy(void *context, const void *data, size_t size)
 static void found_generation(struct agent *agent, struct cluster_state *state,
                              const struct site_failover_plan *plan, struct proposal *out)
 {
-    struct group_founding founding = {.voter_count = plan->voter_count};
+    struct group_founding founding = {.voter_count = plan->voter_count,
+                                      .at_s = (uint32_t)(clock_wall_us() / SECOND_US)};
     char names[POLICY_NODES_MAX][GROUP_NAME_BYTES];
     const char *void_because = cluster_state_apply(state, &plan->command);
     Mha__ClusterState *message = cluster_state_to_message(state);

@@ -175,7 +175,7 @@ static void fill_members(struct agent *agent, struct status_storage *storage)
     storage->reply.changing =
         (char *)group_changing(agent->group, storage->changing, sizeof storage->changing);
     storage->reply.removed = (char *)group_removed(agent->group);
-    storage->reply.generations = group_generations(agent->group);
+    storage->reply.generation_s = group_generation_s(agent->group);
 }
 
 static void fill_backups(struct agent *agent, struct status_storage *storage)
