@@ -30,6 +30,16 @@ static bool is_refused(const struct claims *claims, const struct claim *claim)
     return false;
 }
 
+/* A site that takes over need not have heard of the last promotions in the one that was lost. If that is a clone's
+ * claim, or the site was only cut off, its writer will see ours. */
+static bool is_from_before_takeover(const Mha__StatusReply *status, const struct claim *claim)
+{
+    for (size_t i = 0; i < status->state->n_history && status->generation_s; i++)
+        if (status->state->history[i]->epoch > claim->epoch)
+            return status->state->history[i]->kind == MHA__CHANGE_KIND__CHANGE_FORCED;
+    return false;
+}
+
 struct standing rival_judge(const struct claims *claims, const Mha__StatusReply *status)
 {
     const Mha__ClusterState *state = status->state;
@@ -45,7 +55,7 @@ struct standing rival_judge(const struct claims *claims, const Mha__StatusReply 
             if (change == present)
                 *(claim->refused ? &out.refused_us : &out.own.time_us) = claim->time_us;
         } else if (state->n_history && claim->epoch >= state->history[0]->epoch &&
-                   !is_refused(claims, claim)) {
+                   !is_refused(claims, claim) && (change || !is_from_before_takeover(status, claim))) {
             out.rival = *claim;
         }
     }

@@ -46,6 +46,23 @@ static void test_any_other_is_one_until_it_is_refused(void)
     }
 }
 
+/* The lost site had another primary, of which the survivors never heard. */
+static void test_a_takeover_leaves_claims_behind(void)
+{
+    Mha__Change forced = {.epoch = 106, .at_us = 90, .kind = MHA__CHANGE_KIND__CHANGE_FORCED};
+    Mha__ClusterState after = {.primary = &(Mha__Primary){.node = 3, .epoch = 106},
+                               .history = (Mha__Change *[]){&before, &forced},
+                               .n_history = 2};
+    Mha__StatusReply survivors = {.state = &after};
+
+    CU_ASSERT_EQUAL(rival_judge(CLAIMS(WRITES(6, 60)), &survivors).rival.epoch, 6); /* without a takeover */
+    survivors.generation_s = 1;
+    CU_ASSERT_EQUAL(rival_judge(CLAIMS(WRITES(5, 50), WRITES(6, 60)), &survivors).rival.epoch, 0);
+    CU_ASSERT_EQUAL(rival_judge(CLAIMS(WRITES(107, 95)), &survivors).rival.epoch, 107);
+    forced.kind = MHA__CHANGE_KIND__CHANGE_FAILOVER;
+    CU_ASSERT_EQUAL(rival_judge(CLAIMS(WRITES(6, 60)), &survivors).rival.epoch, 6);
+}
+
 static void test_a_refusal_is_inherited(void)
 {
     struct standing standing = rival_judge(CLAIMS(REFUSED(5, 50)), &status);
@@ -93,6 +110,7 @@ int main(void)
     CU_ADD_TEST(suite, test_claims_of_our_history_are_no_rivals);
     CU_ADD_TEST(suite, test_any_other_is_one_until_it_is_refused);
     CU_ADD_TEST(suite, test_a_refusal_is_inherited);
+    CU_ADD_TEST(suite, test_a_takeover_leaves_claims_behind);
     CU_ADD_TEST(suite, test_an_epoch_that_went_on_elsewhere);
     CU_ADD_TEST(suite, test_a_refused_writer_is_forgotten_once_it_stops);
     CU_basic_set_mode(CU_BRM_VERBOSE);
