@@ -192,7 +192,7 @@ def caught_up(cluster, node):
 
     def near():
         last = cluster.primary().server.query(newest)[0]["k"]
-        return node.server.query(newest)[0]["k"] >= last
+        return (node.server.query(newest)[0]["k"] or 0) >= last
 
     wait_for("%s has applied what it missed" % node.name, near, 60)
 

@@ -1,10 +1,12 @@
 """A distant site: its hosts have no vote, the primary moves there and back, and it takes over when the main site is gone."""
 
 import concurrent.futures
+import pathlib
 
 import pytest
 
 from bed import rows, wire
+from bed.backup import Backups
 from bed.host import wait_for
 from bed.jobs import Queue
 from bed.server import settle
@@ -170,6 +172,73 @@ def test_the_main_site_was_only_cut_off(make_cluster, kind):
     for node in cluster.data:
         settle(node.server, new.server)
         assert rows.written(node.server) == rows.written(new.server)
+
+
+@only_mariadb
+def test_the_main_site_has_a_leader_but_no_database(make_cluster, kind):
+    """Then it is a forced failover, whose target must first get a vote."""
+    cluster, east, west = begin(make_cluster, kind)
+    old = cluster.primary()
+    other, = (node for node in east.data if node is not old)
+    assert cluster.mhactl("priority", other.name, "never", node=old).returncode == 0
+    old.power_off()
+    wait_for("%s leads" % other.name, lambda: cluster.status(other)["leader"] == other.name, 20)
+    take_over(cluster, west.data[0], "--old-primary-is-off")
+    assert cluster.wait_primary().site is west
+    wait_voters(cluster, "arb db3 db4")
+    cluster.wait_acknowledged(wire.now_ns())
+
+
+@only_mariadb
+def test_survivors_that_were_never_to_be_promoted(make_cluster, kind):
+    """Nobody could change that without a leader."""
+    cluster, east, west = begin(make_cluster, kind)
+    assert cluster.mhactl("priority", "db3", "never", node=east.data[0]).returncode == 0
+    assert cluster.mhactl("maintenance", "db3", "on", node=east.data[0]).returncode == 0
+    wait_for("db3 has heard", lambda: "db3 is in maintenance" in cluster["db3"].host.log("agent"), 10)
+    east.power_off()
+    cluster["db4"].power_off()
+    shown = take_over(cluster, cluster["db3"], "--others-are-off")
+    assert "The priority of db3 would be raised" in shown and "The maintenance of db3 would end" in shown, shown
+    assert cluster.wait_primary() is cluster["db3"]
+    cluster.wait_acknowledged(wire.now_ns())
+
+
+@each_server
+def test_backups_across_a_takeover(make_cluster, kind):
+    """The archive ends with rows, and with a primary, of which the survivors never heard."""
+    cluster = make_cluster(kind=kind, **LAYOUTS["2+distant"])
+    backups = Backups(cluster, verify_days=0)
+    east, west = cluster.sites["east"], cluster.sites["west"]
+    cluster.begin(writer=False).server.query("CREATE TABLE shop.notes (note VARCHAR(20) PRIMARY KEY)")
+    wait_voters(cluster, "arb db1 db2")
+    backups.begin()
+
+    def write(note):
+        cluster.wait_primary().server.query("INSERT INTO shop.notes VALUES ('%s')" % note)
+        backups.wait_archived()
+
+    def notes(server):
+        return {row["note"] for row in server.query("SELECT note FROM shop.notes")}
+    write("shared")
+    wait_for("west has it", lambda: all(notes(node.server) for node in west.data), 20)
+    west.cut_off()
+    assert cluster.mhactl("switchover", node=east.data[0]).returncode == 0
+    write("lost")
+    moment = backups.moment()
+    backups.wait_archived()
+    east.power_off()
+    west.heal()
+    stored = {path: pathlib.Path(path).read_bytes() for path in backups.pieces() + backups.parts() + backups.files("line-*/copy/*/*.json")}
+    take_over(cluster, west.data[0])
+    write("new")
+    backups.wait("the new line has a copy", lambda: len({path.partition("/copy/")[0] for path in backups.copies()}) == 2, 120)
+    write("newest")
+    assert [path for path, before in stored.items() if pathlib.Path(path).read_bytes() != before] == []
+    with backups.restored("latest") as server:
+        assert notes(server) == {"shared", "new", "newest"}
+    with backups.restored(moment.isoformat(), "--line", "1") as server:
+        assert notes(server) == {"shared", "lost"}
 
 
 @only_mariadb
