@@ -514,7 +514,8 @@ static const struct policy_node *wanted_standby(const struct policy_tracker *tra
         if (policy_is_near(tracker, input, &input->nodes[i]) &&
             (is_recent(input, nearness_of(tracker, input->nodes[i].id).applied_us) ||
              policy_never_promoted(input, member) || is_due(input, &tracker->nodes[0]) ||
-             class_of(input, &input->nodes[i]) < class_of(input, member)) &&
+             (class_of(input, &input->nodes[i]) < class_of(input, member) &&
+              policy_fresh_db(input, &input->nodes[i])->drain_ms < POLICY_BACKLOG_US / 2000)) &&
             policy_separation(input, &input->nodes[i]) != SEPARATION_FAR &&
             is_outdone(input, tracker->nodes[0].id, input->nodes[i].id))
             return &input->nodes[i];

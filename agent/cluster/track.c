@@ -12,8 +12,6 @@
 #define CALM_FORGOTTEN_US 300000000u
 /* Beyond an election timeout: a server that syncs to a slow disk is none that hangs. */
 #define STALL_US 500000u
-/* For a newcomer to apply its backlog, while no commit waits for it. */
-#define BACKLOG_US 60000000u
 
 /* What keeps a member of the sync set from acknowledging, or NULL. `at_once`: waiting longer cannot help. */
 static const char *member_trouble(const struct policy_input *input, const struct sync_member *member,
@@ -144,8 +142,8 @@ static bool applies_backlog(const struct policy_input *input, const struct polic
     const struct policy_node *node = policy_find_node(input, member->id);
     const Mha__DbObservation *db = node ? policy_fresh_db(input, node) : NULL;
 
-    return db && member->joined_us && input->now_us < member->joined_us + BACKLOG_US && db->standby_account &&
-           db->receiver_stopped && db->applying && !db->drained;
+    return db && member->joined_us && input->now_us < member->joined_us + POLICY_BACKLOG_US &&
+           db->standby_account && db->receiver_stopped && db->applying && !db->drained;
 }
 
 static void track_member(struct policy_tracker *tracker, const struct policy_input *input,

@@ -178,6 +178,29 @@ static void test_a_neighbour_waits_for_its_own_freeze(void)
     CU_ASSERT_TRUE(policy_commits_span_sites(&w.input));
 }
 
+/* To change over, it would have to stop receiving for longer than it is waited for. */
+static void test_a_long_backlog_is_applied_before_joining(void)
+{
+    group_is_well(3, DB_WAITS_ONE);
+    sync_is(2, 1);
+    acknowledgers_at_a("b");
+    place(A, "east", false);
+    place(B, "east", false);
+    place(C, "west", false);
+    w.db[C].standing_by = true;
+    w.db[C].acknowledging = false;
+    w.db[C].executed = (char *)"0-1-2";
+    w.db[C].drain_ms = 600000;
+    decide();
+    later(1000);
+    decide();
+    CU_ASSERT_FALSE(w.out.propose);
+    w.db[C].drain_ms = 10000;
+    decide();
+    applied();
+    CU_ASSERT_PTR_NOT_NULL(cluster_sync_find(&w.state.sync, C));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -187,6 +210,7 @@ int main(void)
         {"a rebuild takes a donor nearby", test_a_donor_nearby},
         {"a standby elsewhere steps in at a promotion", test_a_standby_steps_in},
         {"a neighbour waits for its own freeze", test_a_neighbour_waits_for_its_own_freeze},
+        {"a long backlog is applied before joining", test_a_long_backlog_is_applied_before_joining},
     };
 
     return run_policy_tests("policy: sites", tests, sizeof tests / sizeof tests[0]);
