@@ -112,7 +112,7 @@ def check_parts(suites, mutants, sources=None):
         "seeds": ("soak FIRST=1 SEEDS=%d" % (1440 if "sim" in suites else 280), True),
         "lint": (lint, True),  # after the seeds, which have a time limit: the later tests leave the background less time
         "unit": ("VARIANT=san unit-quick", True),
-        "unit-slow": ("VARIANT=san unit-slow RUN_S=2700", "sim" in suites),
+        "unit-slow": ("VARIANT=san unit-slow RUN_S=2700 SIM_FEW=40", "sim" in suites),
         **{part: (arguments, part != "tests/vip-release" or "vipd" in suites)
            for part, arguments in on_hosts(pick, "vip-release", "vip", "db", "rebuild", "cluster").items()},
         "mutants": ("mutants " + shlex.quote("MUTANTS=" + " ".join(mutants)), mutants),
