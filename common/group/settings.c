@@ -119,9 +119,11 @@ static void read_node(const struct setting_reading *at, const config_setting_t *
     out->node_count++;
 }
 
-/* Of the nodes that form the group. */
+/* Of the nodes that form the group. With sites, the list does not say how many will vote: some may be distant. */
 static void check_founders(const struct setting_reading *at, unsigned count, unsigned arbiters)
 {
+    const struct group_settings *out = at->record;
+
     if (count == arbiters)
         setting_fail(at, "\"nodes\" has no data node; name at least one node that is not an arbiter");
     else if (arbiters > 1)
@@ -129,7 +131,7 @@ static void check_founders(const struct setting_reading *at, unsigned count, uns
     else if (count == 2)
         setting_fail(at, "\"nodes\" has 2 members, so neither is a majority on its own; add an arbiter "
                          "(arbiter = true) or a third data node");
-    else if (count % 2 == 0)
+    else if (count % 2 == 0 && !out->site.name[0])
         setting_fail(
             at,
             "\"nodes\" has %u members, and an even number tolerates no more failures than one member "

@@ -156,6 +156,19 @@ static void each_mistake(void)
     }
 }
 
+/* The list does not say which hosts are distant, and so have no vote. */
+static void an_even_number_with_sites(void)
+{
+    struct arbiter_settings settings;
+    struct error err = {0};
+
+    CU_ASSERT_EQUAL(read_with("nodes = (\n",
+                              "site = \"east\"; nodes = ( { name = \"db5\"; address = \"192.0.2.5:1\"; },",
+                              &settings, &err),
+                    ERR_OK);
+    arbiter_settings_free(&settings);
+}
+
 static void no_file(void)
 {
     struct arbiter_settings settings;
@@ -185,6 +198,7 @@ int main(void)
     suite = CU_add_suite("arbiter settings", NULL, NULL);
     CU_ADD_TEST(suite, good_file);
     CU_ADD_TEST(suite, each_mistake);
+    CU_ADD_TEST(suite, an_even_number_with_sites);
     CU_ADD_TEST(suite, no_file);
     CU_basic_set_mode(CU_BRM_NORMAL);
     CU_basic_run_tests();
