@@ -105,6 +105,6 @@ unsigned join_count_near(const struct admission_cluster *cluster)
         if (cluster->members[i].id == cluster->primary)
             primary = &cluster->members[i];
     for (unsigned i = 0; i < cluster->count; i++)
-        count += !site_is_far(site_of(primary), site_of(&cluster->members[i]));
+        count += cluster->members[i].arbiter || !site_is_far(site_of(primary), site_of(&cluster->members[i]));
     return count;
 }

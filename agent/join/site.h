@@ -16,7 +16,7 @@ const struct site *join_inherited_site(const struct group_member *predecessor, b
 /* false: `error` says why it cannot be, and what to do. */
 bool join_choose_site(const struct admission_cluster *cluster, const struct admission_place *place,
                       const Mha__JoinRequest *asked, struct site *out, char error[ADMISSION_TEXT_BYTES]);
-/* The members that are not far from the primary: those that have a vote, or are to get one. */
+/* The members on the primary's side: the hosts that are not far from it, and the arbiter wherever it stands. */
 unsigned join_count_near(const struct admission_cluster *cluster);
 
 #endif

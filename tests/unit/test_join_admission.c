@@ -385,6 +385,44 @@ static void a_successor_has_the_site_of_its_predecessor(void)
     is_refused(&admission, "is a member already");
 }
 
+/* The host that has come is the last one, and the status shows no redundancy. */
+static bool waits_for_redundancy(uint64_t primary)
+{
+    Mha__StatusReply status = MHA__STATUS_REPLY__INIT;
+    struct group_member *last = &members[cluster.count - 1];
+    struct admission admission = {.arbiter = last->arbiter};
+    struct join_next next;
+
+    cluster.primary = primary;
+    last->connected = true;
+    request.name = (char *)last->name;
+    request.address = (char *)last->address;
+    request.arbiter = last->arbiter;
+    join_next_to_take_over(&admission, &cluster, &request, &status, &next);
+    CU_ASSERT(next.what == JOIN_NEXT_DONE || strstr(next.text, "not redundant yet"));
+    return next.what == JOIN_NEXT_WAIT;
+}
+
+static void add_in_site(const char *name, const char *address, bool arbiter, const struct site *site)
+{
+    add(name, address, arbiter);
+    members[cluster.count - 1].site = site;
+}
+
+static void redundancy_is_awaited_only_where_it_can_come(void)
+{
+    begin(false);
+    members[0].site = &east;
+    add_in_site("db5", "192.0.2.15:7420", false, &far);
+    CU_ASSERT_FALSE(waits_for_redundancy(1));
+    add_in_site("arb", "192.0.2.13:7420", true, &west);
+    CU_ASSERT_FALSE(waits_for_redundancy(1));
+    CU_ASSERT_FALSE(waits_for_redundancy(2));
+    add_in_site("db6", "192.0.2.16:7420", false, &far);
+    CU_ASSERT_FALSE(waits_for_redundancy(1));
+    CU_ASSERT_TRUE(waits_for_redundancy(2)); /* the arbiter votes with the primary's side */
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -403,6 +441,7 @@ int main(void)
     CU_ADD_TEST(suite, the_dead_go_first_and_the_living_last);
     CU_ADD_TEST(suite, a_host_names_its_site);
     CU_ADD_TEST(suite, a_successor_has_the_site_of_its_predecessor);
+    CU_ADD_TEST(suite, redundancy_is_awaited_only_where_it_can_come);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;
