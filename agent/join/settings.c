@@ -147,13 +147,21 @@ static void add_members(struct join_settings *all, const struct agent *agent, Mh
     }
 }
 
+/* The level may lag: each host that joins a new cluster puts it off. */
+static bool all_know_sites(const struct policy_input *input)
+{
+    if (input->state->level >= LEVEL_DOUBT)
+        return true;
+    for (const struct policy_node *node = input->nodes; node < input->nodes + input->node_count; node++)
+        if (!node->arbiter && !node->self && (!node->report || node->report->feature_level < LEVEL_DOUBT))
+            return false;
+    return true;
+}
+
 static void add_site(struct join_settings *all, const struct admission *admission,
                      const struct admission_cluster *cluster, Mha__JoinReply *reply)
 {
-    unsigned data = 0;
-
     for (const struct group_member *it = cluster->members; it < cluster->members + cluster->count; it++) {
-        data += !it->arbiter;
         if (!it->site->name[0] && strcmp(it->name, admission->name) != 0 &&
             strcmp(it->name, admission->replaces) != 0)
             text_append(all->without_site, sizeof all->without_site, "%s%s", all->without_site[0] ? ", " : "",
@@ -162,8 +170,6 @@ static void add_site(struct join_settings *all, const struct admission *admissio
     reply->site = (char *)admission->site.name;
     reply->distant = admission->site.distant;
     reply->without_site = all->without_site;
-    /* A lone database host reaches the newest level within seconds. */
-    reply->heeds_sites = cluster->level >= LEVEL_DOUBT || data == 1;
 }
 
 static void add_vip(struct join_settings *all, const char *address, const Mha__VipState *state, bool reader)
@@ -316,6 +322,7 @@ struct join_settings *join_settings_new(struct agent *agent, const struct admiss
         reply->backups = backup.repository;
     add_members(all, agent, reply);
     add_site(all, admission, cluster, reply);
+    reply->heeds_sites = all_know_sites(&agent->step.input);
     add_times(all, &settings->group);
     if (settings->database.kind->galera)
         add_galera(all, agent, reply);
