@@ -8,6 +8,10 @@ from hosts import Hosts
 from machines import end_on_signals
 
 
+def pytest_configure(config):
+    config.addinivalue_line("markers", "full: too long for `make check`")
+
+
 @pytest.fixture
 def hosts():
     with contextlib.suppress(ValueError):  # a worker of pytest-xdist may run its tests outside the main thread

@@ -11,7 +11,8 @@ from machines import VIP, wait_for
 from test_networks import SETUP, entries, refused
 from test_no_database_hosts import add_bare
 
-WEST, NORTH, FAR = "198.51.100.", "203.0.113.", "10.9.0."
+pytestmark = pytest.mark.full
+WEST, NORTH, FAR = "198.51.100.", "10.9.0.", "203.0.113."
 WEST_VIP, FAR_VIP = WEST + "10", FAR + "10"
 
 
