@@ -7,7 +7,7 @@ import pytest
 
 from bed import wire
 from bed.host import wait_for
-from bed.sites import LAYOUTS, layout
+from bed.sites import LAYOUTS, layout, round_trip_ms
 from steps import rewrite
 from test_operator import check
 
@@ -79,7 +79,8 @@ def test_the_findings_and_their_remedies_on_mariadb(make_cluster):
                         lambda: [found for found in [site_findings(cluster, asked)] if set(found) == set(names)], 60)[0]
     found = wait_found("site-layout", "timeout-short")
     assert "east has 2 of the 3 votes" in found["site-layout"]["problem"]
-    assert 110 <= int(re.search(r"of (\d+) ms each", found["timeout-short"]["problem"])[1]) < 130
+    told_ms = int(re.search(r"of (\d+) ms each", found["timeout-short"]["problem"])[1])
+    assert told_ms == pytest.approx(round_trip_ms(asked.host, cluster["db2"].host), abs=8)
     wait_status(cluster, asked, "no warning costs the redundancy", lambda status: status["redundant"] and "no quorum" in line_of(status, "east"))
 
     for node in cluster.nodes.values():
