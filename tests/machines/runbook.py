@@ -1,6 +1,7 @@
 """Runs the commands of docs/operations.md as they are printed, each on the hosts that its prompt names.
 
 Only what an operator would copy from the screen is filled in: an invitation's code, and the number of a session.
+Where an invitation leaves the site open, the page's own is typed.
 """
 
 import os
@@ -11,6 +12,7 @@ from machines import MS, ROOT, VIP, wire
 
 SERVER_NAMES = {"MariaDB": "mariadb", "MySQL": "mysql", "PostgreSQL": "postgresql"}
 EXAMPLE_SESSION = "4711"
+OPEN_SITE = " --site NAME"
 
 
 def runbooks(page="docs/operations.md"):
@@ -25,7 +27,10 @@ def fill_in(command, screen):
     if "--code" in command:
         printed = [line for line in re.findall(r"mhactl join \S+ --code .*", screen) if ("--arbiter" in line) == ("--arbiter" in command)][-1]
         command = re.sub(r"--code \S+", re.search(r"--code \S+", printed)[0], command)
-        assert command.partition("#")[0].split() == printed.split(), "the page shows another line than mhactl prints"
+        shown = command.partition("#")[0]
+        if printed.endswith(OPEN_SITE):
+            shown = re.sub(r" --site .*", OPEN_SITE, shown)
+        assert shown.split() == printed.split(), "the page shows another line than mhactl prints"
     elif EXAMPLE_SESSION in command:
         command = command.replace(EXAMPLE_SESSION, re.search(r"(?m)^ *(\d+)$", screen)[1])
     return command
