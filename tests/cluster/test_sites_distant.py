@@ -76,6 +76,13 @@ def test_there_and_back(make_cluster, kind):
     assert cluster.judge() == []
 
 
+@only_mariadb
+def test_a_lone_host_among_the_founders(make_cluster, kind):
+    """`nodes` has four members, of which three vote."""
+    cluster, _east, _west = begin(make_cluster, kind, layout(east="db1 db2 arb", west="db3", distant="west"))
+    assert cluster.judge() == []
+
+
 @each_server
 def test_there_and_back_by_a_lone_host(make_cluster, kind):
     """It joins a running cluster, and there its commits wait for nobody."""
