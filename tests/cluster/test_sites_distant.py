@@ -97,6 +97,8 @@ def test_there_and_back_by_a_lone_host(make_cluster, kind):
     cluster.wait_in_sync(REJOIN_S)
     wait_for("its site is known", lambda: "db3 is in the distant site" in primary.host.log("agent"), 30)
     assert "gives a vote to db3" not in primary.host.log("agent")
+    wait_for("it has applied the schema", lambda: cluster["db3"].server.query(
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = 'shop' AND table_name = 'writes'"), 60)
     move(cluster, cluster.sites["west"], "db3")
     move(cluster, cluster.sites["east"], "arb db1 db2")
     assert cluster.judge() == []
