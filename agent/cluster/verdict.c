@@ -353,6 +353,20 @@ void assessment_describe_outage(const struct assessment *all, node_set candidate
         *out = takeover;
 }
 
+/* Of a cluster with one voter. */
+static bool has_far_sites(const struct assessment *all)
+{
+    for (unsigned i = 0; all->primary && i < all->input->node_count; i++)
+        if (policy_separation(all->input, &all->input->nodes[i]) == SEPARATION_FAR)
+            return true;
+    return false;
+}
+
+static const char *why_single(const struct assessment *all)
+{
+    return has_far_sites(all) ? "all other nodes are distant from it" : "there is no other node";
+}
+
 /* The causes are given once: in the line of the primary, or of this node while the primary is not heard. */
 static void describe_failures(const struct assessment *all, struct takeover_time *takeover, char *text,
                               size_t size)
@@ -366,9 +380,8 @@ static void describe_failures(const struct assessment *all, struct takeover_time
         assessment_describe_outage(all, all->successors | node_set_of(input, neighbour), takeover, outage,
                                    sizeof outage);
     if (all->voters == 1) {
-        append_on_one_line(
-            text, size,
-            "Any failure of this host stops the service until it is back: there is no other node%s.", causes);
+        append_on_one_line(text, size, "Any failure of %s stops the service until it is back: %s%s.",
+                           has_far_sites(all) ? all->primary->name : "this host", why_single(all), causes);
         return;
     }
     for (unsigned i = 0; i < input->node_count; i++) {
@@ -402,7 +415,7 @@ static void describe_redundancy(const struct assessment *all, enum site_spread s
     else if (all->input->state->pause.id)
         append_on_one_line(text, size, "there is no failover during a pause; mhactl resume ends it");
     else if (all->voters == 1)
-        append_on_one_line(text, size, "there is no other node");
+        append_on_one_line(text, size, "%s", why_single(all));
     else if (!has_spare_vote(all))
         append_on_one_line(text, size,
                            "%u of %u members are reachable; if one more fails, no server can accept writes",

@@ -57,6 +57,8 @@ static void tell_layouts(void)
     falls_silent(C);
     w.db[D].state = MHA__DB_STATE__DB_DOWN;
     tell_situation("a distant site that is down");
+    sites_are_well(3, "eff", "", 0);
+    tell_situation("one host, and a distant site");
 }
 
 static void tell_troubles(void)
