@@ -26,7 +26,8 @@ struct outcome {
     bool harmless;
 };
 
-/* verdict.c */
+/* assessment.c */
+bool assessment_has_fault(const struct assessment *all);
 /* `lost` has the primary, and a quorum remains. */
 struct outcome assessment_without_primary(const struct assessment *all, node_set lost);
 /* Appends for how long writes would stop if one of those took over. `out` may be NULL. */

@@ -69,14 +69,6 @@ static bool would_tell_position(const struct policy_input *input, const struct p
             db->incarnation == cluster_sync_find(&input->state->sync, node->id)->incarnation);
 }
 
-static bool could_hold_second_copy(const struct policy_input *input, const struct policy_node *node)
-{
-    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
-
-    return !node->arbiter && !node->learner && policy_separation(input, node) != SEPARATION_FAR &&
-           site_is_apart(policy_site(input, primary), policy_site(input, node));
-}
-
 /* "a, b or c" */
 static void append_names(const struct policy_input *input, node_set set, const char *last, char *text,
                          size_t size)
@@ -93,17 +85,12 @@ static void append_names(const struct policy_input *input, node_set set, const c
 
 /* ---- where the commits are ---- */
 
-bool verdict_has_second_site(const struct policy_input *input)
-{
-    return select_nodes(input, could_hold_second_copy) != 0;
-}
-
 static enum site_spread judge_spread(const struct assessment *all)
 {
     const struct policy_input *input = all->input;
-    node_set elsewhere = select_nodes(input, could_hold_second_copy);
-    bool spans = input->settings.kind->galera ? elsewhere & select_nodes(input, all->mode->in_sync)
-                                              : policy_commits_span_sites(input);
+    node_set elsewhere = select_nodes(input, policy_is_second_site);
+    bool spans = all->mode->compares_positions ? policy_commits_span_sites(input)
+                                               : elsewhere & select_nodes(input, all->mode->in_sync);
 
     if (input->settings.kind->queue_only)
         return SPREAD_NOT_PROMISED;
@@ -118,7 +105,7 @@ static bool may_have_only_copies(const struct assessment *all, node_set lost)
     const struct policy_input *input = all->input;
 
     if (!all->mode->compares_positions)
-        return input->settings.kind->galera && !(select_nodes(input, all->mode->in_sync) & ~lost);
+        return !input->settings.kind->queue_only && !(select_nodes(input, all->mode->in_sync) & ~lost);
     return node_set_count(select_nodes(input, is_sync_replica) & lost) >= input->state->sync.acks;
 }
 
@@ -130,7 +117,7 @@ static void foresee_outcome(struct forecast *out, enum harm harm, const char *te
     snprintf(out->text, sizeof out->text, "%s", text);
 }
 
-static void append_obstacles(const struct assessment *all, node_set lost, struct forecast *out)
+static void append_why_not(const struct assessment *all, node_set lost, struct forecast *out)
 {
     for (unsigned i = 0; i < all->input->node_count; i++)
         if (!node_set_has(lost, i) && all->why_not[i] && !all->input->nodes[i].learner)
@@ -171,7 +158,7 @@ static void foresee_takeover(const struct assessment *all, node_set lost, struct
     if (outcome.harmless)
         assessment_describe_outage(all, candidates, NULL, out->text, sizeof out->text);
     else if (!(all->successors & ~lost))
-        append_obstacles(all, lost, out);
+        append_why_not(all, lost, out);
 }
 
 /* The primary and a quorum remain. */
@@ -179,7 +166,7 @@ static void foresee_service(const struct assessment *all, node_set lost, struct 
 {
     const struct policy_input *input = all->input;
     node_set members = select_nodes(input, is_sync_replica);
-    node_set elsewhere = select_nodes(input, could_hold_second_copy) & all->sound;
+    node_set elsewhere = select_nodes(input, policy_is_second_site) & all->sound;
 
     if (all->mode->stops_without(input, lost)) {
         foresee_outcome(out, HARM_STOP, all->mode->stops_without(input, lost));

@@ -40,6 +40,19 @@ bool policy_in_primarys_site(const struct policy_input *input, const struct poli
     return site_is_shared(policy_site(input, committed_primary(input)), policy_site(input, node));
 }
 
+bool policy_is_second_site(const struct policy_input *input, const struct policy_node *node)
+{
+    return !node->arbiter && !node->learner && policy_separation(input, node) == SEPARATION_OTHER_SITE;
+}
+
+bool policy_has_second_site(const struct policy_input *input)
+{
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (policy_is_second_site(input, &input->nodes[i]))
+            return true;
+    return false;
+}
+
 bool policy_commits_span_sites(const struct policy_input *input)
 {
     const struct sync_set *sync = &input->state->sync;

@@ -22,6 +22,9 @@ enum separation policy_separation_from(const struct policy_input *input, const s
 /* From the committed primary. */
 enum separation policy_separation(const struct policy_input *input, const struct policy_node *node);
 bool policy_in_primarys_site(const struct policy_input *input, const struct policy_node *node);
+/* A database host with a vote, in another site than the primary and not far from it; whether there is one. */
+bool policy_is_second_site(const struct policy_input *input, const struct policy_node *node);
+bool policy_has_second_site(const struct policy_input *input);
 /* By the committed rule, every acknowledged commit is in two sites: fewer than k members are beside the primary. */
 bool policy_commits_span_sites(const struct policy_input *input);
 

@@ -5,7 +5,6 @@
 #include "agent/cluster/brake.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/restore.h"
-#include "agent/cluster/verdict.h"
 #include "common/base/text.h"
 #include "common/status/writes_hang.h"
 
@@ -182,7 +181,7 @@ static void summarise_cluster(const struct policy_input *input, char *text, size
                  primary->name, (unsigned long long)(input->settings.lag_most_us / 1000));
     else if (state->sync.acks == 0)
         snprintf(text, size, "%s serves alone: no other node holds every acknowledged write.", primary->name);
-    else if (!policy_commits_span_sites(input) && verdict_has_second_site(input))
+    else if (!policy_commits_span_sites(input) && policy_has_second_site(input))
         snprintf(text, size, "%s serves in %s alone: no other site holds every acknowledged write.",
                  primary->name, policy_site(input, primary)->name);
     else

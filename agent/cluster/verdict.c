@@ -248,14 +248,6 @@ static bool has_spare_vote(const struct assessment *all)
     return all->heard > all->voters / 2 + 1;
 }
 
-static bool has_fault(const struct assessment *all)
-{
-    for (unsigned i = 0; i < all->input->node_count; i++)
-        if (all->fault[i][0])
-            return true;
-    return false;
-}
-
 /* A replica that could join the sync set at once. */
 static bool has_standby(const struct policy_input *input)
 {
@@ -265,32 +257,6 @@ static bool has_standby(const struct policy_input *input)
             (input->state->sync.count == 2 || !policy_never_promoted(input, &input->nodes[i])))
             return true;
     return false;
-}
-
-/* The primary's own faults count too: it may be acknowledging what no replica has. And the policy may promote
- * a member with a fault though another has none. */
-struct outcome assessment_without_primary(const struct assessment *all, node_set lost)
-{
-    const struct policy_input *input = all->input;
-
-    if (input->state->pause.id)
-        return (struct outcome){"it restarts in place, or no node takes over until the pause ends", false};
-    if (all->mode->stops_without(input, lost))
-        return (struct outcome){all->mode->stops_without(input, lost), false};
-    if (!(all->successors & ~lost))
-        return (struct outcome){"no other node is fit to take over", false};
-    if (policy_never_promoted_member(input))
-        return (struct outcome){"the latest writes may be only on a node that is never promoted, which has "
-                                "yet to leave the sync set",
-                                false};
-    if (all->endangers & (~lost | node_set_of(input, all->primary)))
-        return (struct outcome){"a safe takeover is not assured", false};
-    if (has_fault(all))
-        return (struct outcome){"another node takes over, but a rebuild afterwards may fail", false};
-    if (policy_may_lose(input))
-        return (struct outcome){"the node that lags least takes over, and acknowledged writes may be lost",
-                                true};
-    return (struct outcome){all->mode->takeover, true};
 }
 
 static struct outcome without_sync_member(const struct assessment *all, const struct policy_node *node)
@@ -335,22 +301,6 @@ static void append_causes(const struct assessment *all, char *text, size_t size)
         if (cause)
             append_on_one_line(text, size, "; %s: %s", all->input->nodes[i].name, cause);
     }
-}
-
-void assessment_describe_outage(const struct assessment *all, node_set candidates, struct takeover_time *out,
-                                char *text, size_t size)
-{
-    struct takeover_time takeover = {0};
-
-    if (candidates && !all->input->state->pause.id && !all->input->settings.kind->galera)
-        takeover_time_predict(all->input, candidates, all->asked_us, &takeover);
-    if (takeover.ms)
-        append_on_one_line(text, size, "; writes stop for about %.*f s", takeover.ms < 9950,
-                           (double)takeover.ms / 1000);
-    if (takeover.why_uncertain[0])
-        append_on_one_line(text, size, " (uncertain: %s)", takeover.why_uncertain);
-    if (out)
-        *out = takeover;
 }
 
 /* Of a cluster with one voter. */
@@ -400,7 +350,8 @@ static void describe_failures(const struct assessment *all, struct takeover_time
         append_on_one_line(text, size, "%s%s", outcome.then, node == all->primary ? outage : "");
         append_on_one_line(
             text, size, "%s%s.", holds_readers(node) ? "; its readers are disconnected" : "",
-            explained && (has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes : "");
+            explained && (assessment_has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes
+                                                                                                    : "");
     }
 }
 
@@ -424,7 +375,7 @@ static void describe_redundancy(const struct assessment *all, enum site_spread s
         append_on_one_line(text, size, "no node could take over from %s", all->primary->name);
     else if (all->mode->lacks_spare_vote && all->mode->lacks_spare_vote(all->input, why, sizeof why))
         append_on_one_line(text, size, "%s", why);
-    else if (has_fault(all) && !all->endangers)
+    else if (assessment_has_fault(all) && !all->endangers)
         append_on_one_line(text, size, "a rebuild after a failover may fail");
     else if (!assessment_without_primary(all, node_set_of(all->input, all->primary)).harmless)
         append_on_one_line(text, size, "a safe takeover from %s is not assured", all->primary->name);

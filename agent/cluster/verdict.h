@@ -55,8 +55,6 @@ struct verdict {
 void verdict_make(const struct policy_input *input, const struct verdict_findings *findings,
                   uint64_t asked_us, struct verdict *out);
 
-/* A database host with a vote stands in another site than the primary, and not far from it. */
-bool verdict_has_second_site(const struct policy_input *input);
 /* Whether the next failure can involve this member. One that is not heard, has no running server, is joining,
  * being rebuilt or in maintenance is counted out already, and what is found there says nothing new. */
 bool verdict_takes_part(const struct policy_input *input, const struct policy_node *node);
