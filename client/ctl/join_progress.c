@@ -60,11 +60,11 @@ static enum join_progress galera_progress(const Mha__StatusReply *status, const 
 /* Because of its site, or until there is a third member. */
 static bool stays_without_vote(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
-    unsigned seats = 0;
+    unsigned entitled = 0;
 
     for (size_t i = 0; i < status->n_nodes; i++)
-        seats += !status->nodes[i]->voteless;
-    return node->voteless || (!node->voter && seats == 2);
+        entitled += !status->nodes[i]->voteless;
+    return node->voteless || (!node->voter && entitled == 2);
 }
 
 enum join_progress join_progress(const Mha__StatusReply *status, char *text, size_t size)

@@ -51,20 +51,20 @@ static enum error_code propose_membership(struct raft_group *group, const struct
 /* ---- what the leader does of itself ---- */
 
 /* Those that vote, or are to. */
-static unsigned count_seats(const struct group_membership *now)
+static unsigned count_entitled(const struct group_membership *now)
 {
-    unsigned seats = 0;
+    unsigned entitled = 0;
 
     for (unsigned i = 0; i < now->count; i++)
-        seats += !now->members[i].voteless;
-    return seats;
+        entitled += !now->members[i].voteless;
+    return entitled;
 }
 
 /* With two voters neither is a majority without the other, which is worse than one. So the second
  * vote comes with the third. */
 static bool waits_for_third(const struct group_membership *now)
 {
-    return now->joining.id == 0 && count_seats(now) == 2 && group_membership_voters(now) == 1;
+    return now->joining.id == 0 && count_entitled(now) == 2 && group_membership_voters(now) == 1;
 }
 
 void group_wish_vote(struct raft_group *group, const char *name, enum vote_wish wish)
@@ -396,7 +396,7 @@ bool group_settled(const struct raft_group *group)
     const struct group_membership *now = &group->membership;
 
     return group->formed && now->joining.id == 0 && group->membership_index <= group->applied_index &&
-           (group_membership_voters(now) == count_seats(now) || waits_for_third(now));
+           (group_membership_voters(now) == count_entitled(now) || waits_for_third(now));
 }
 
 unsigned group_non_members(const struct raft_group *group, struct group_non_member *out, unsigned most)
