@@ -213,4 +213,4 @@ def test_plan_is_the_seed_s():
 
 def test_every_kind_can_be_made():
     import faults
-    assert set(faults.KINDS) == {*plan.KINDS, *plan.GALERA_KINDS}
+    assert set(faults.KINDS) == {*plan.KINDS, *plan.GALERA_KINDS, *plan.SITE_KINDS}
