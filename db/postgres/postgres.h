@@ -67,6 +67,7 @@ struct adapter {
     uint64_t swept;               /* the generation of the ops connection that is the only one */
     uint64_t password_started_us; /* the start of the server that has been given the replication password */
     unsigned stuck_in_a_row;      /* the housekeeping connection's */
+    unsigned source_timeouts;     /* the same: in a row, at its source, up to a limit */
     uint64_t stalled_at;          /* the same: what it had received when only its receiver last failed */
     struct pg_session source;     /* the housekeeping thread's second one, to a standby's source */
     /* the same: when the disks were asked for, and of which start */

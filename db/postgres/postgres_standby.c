@@ -14,6 +14,8 @@
 /* Replay that stands still for so long is held up by a reader, for max_standby_streaming_delay. */
 #define HELD_UP_US 50000
 #define SOURCE_US 1000000
+/* A login and a slot take a dozen round trips, so a distant source gets more time after each timeout. */
+#define SOURCE_DOUBLINGS 3
 #define PASSWORD_US 4000000
 /* A walsender that is ended while its standby's host is gone blocks in sending its last message, beyond
  * wal_sender_timeout. The checkpointer, which ends it when its slot is lost, waits for it meanwhile. */
@@ -379,10 +381,14 @@ enum error_code pg_maintain_receiver(struct adapter *adapter, const struct pg_pr
     if ((code = store_password(source, err)) != ERR_OK &&
         code != ERR_BUSY) /* its file may have another one now */
         return code;
-    source->deadline_us = clock_now_us() + SOURCE_US;
+    source->deadline_us = clock_now_us() + ((uint64_t)SOURCE_US << adapter->source_timeouts);
     code = make_slot(source, host, port, err);
     if (code == ERR_OK)
         code = compare_timelines(source, probe, err);
+    if (code != ERR_TIMEOUT)
+        adapter->source_timeouts = 0;
+    else if (adapter->source_timeouts < SOURCE_DOUBLINGS)
+        adapter->source_timeouts++;
     if (code == ERR_OK)
         code = try_stream(source, probe, adapter->known[CONN_HOUSEKEEPING].segment_bytes, err);
     note_failure(adapter, CONN_HOUSEKEEPING, source, host, code, err);
