@@ -60,13 +60,16 @@ static bool waited_too_long(const struct policy_tracker *tracker, const struct p
 static bool target_is_near(struct policy_tracker *tracker, const struct policy_input *input,
                            const struct policy_node *target)
 {
+    uint64_t within_us = APPLIED_WITHIN_US;
     struct position applied;
 
+    if (policy_separation(input, target) != SEPARATION_NONE) /* for the way there and back */
+        within_us += input->settings.election_us / 2;
     if (tracker->target_is_near)
         return true;
     if (tracker->applied_mark_us && position_parse(policy_fresh_db(input, target)->executed, &applied) &&
         position_contains(&applied, &tracker->applied_mark)) {
-        tracker->target_is_near = input->now_us - tracker->applied_mark_us <= APPLIED_WITHIN_US;
+        tracker->target_is_near = input->now_us - tracker->applied_mark_us <= within_us;
         tracker->applied_mark_us = 0;
     }
     if (!tracker->target_is_near && !tracker->applied_mark_us &&

@@ -125,3 +125,19 @@ def test_what_a_distant_site_lacks(make_cluster, kind):
     print(cluster.mhactl("status", node=far.data[0]).stdout)
     far.heal()
     wait_status(cluster, primary, "it catches up", is_close)
+
+
+@pytest.mark.parametrize("kind", ["mariadb", "mysql", "postgresql"])
+def test_a_distant_site_on_another_continent(make_cluster, kind):
+    """A login alone takes more than a second."""
+    cluster = make_cluster(kind=kind, delay_ms=150, **layout(east="db1 db2 arb", west="db3", distant="west"))
+    cluster.begin(writer=False)
+    cluster.wait_sites_known()
+    primary, far = cluster.primary(), cluster["db3"]
+    assert not [finding for finding in check(cluster, far) if "timed out" in finding["problem"] or "cannot" in finding["problem"]]
+    primary.server.query("CREATE TABLE shop.far (k int PRIMARY KEY)")
+    wait_for("it replicates", lambda: far.server.query("SELECT 1 FROM information_schema.tables WHERE table_name = 'far'"), 60, 0.2)
+    wait_status(cluster, primary, "all are well", lambda status: status["redundant"] and all(n["health"] == "ok" for n in status["nodes"]))
+    result = cluster.mhactl("switchover", "--to-site", "west", node=primary, timeout_s=60)
+    assert result.returncode == 0, result
+    assert cluster.wait_primary(but=primary) is far
