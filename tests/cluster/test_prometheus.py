@@ -114,10 +114,11 @@ class Prometheus:
 
 
 def expect_documented_names(prometheus):
-    """Without hooks, backups, jobs, Galera or a CA there are no metrics of them, and without a fault there is no series of one."""
+    """Without hooks, backups, jobs, Galera, sites or a CA there are no metrics of them, and without a fault there is no series of one."""
     documented = set(re.findall(r"^\.It Cm (\w+)", read("man", "mha4rdb-metrics.7"), re.M))
     scraped = {name for name in prometheus.api("label/__name__/values") if name.startswith("mha4rdb_")}
-    assert scraped == {name for name in documented if not re.match("mha4rdb_(hook_|fault|backup_|jobs_|schedule_|galera_|certificate_)", name)}
+    absent = "mha4rdb_(hook_|fault|backup_|jobs_|schedule_|galera_|certificate_|site_|distant_|commits_in_two_sites)"
+    assert scraped == {name for name in documented if not re.match(absent, name)}
 
 
 def expect_dashboard(prometheus):
