@@ -86,14 +86,16 @@ def test_the_findings_and_their_remedies_on_mariadb(make_cluster):
     for node in cluster.nodes.values():
         rewrite(node, 'profile = "lan";', re.search(r"election_ms = \d+;", found["timeout-short"]["remedy"])[0], file_of(node))
         restart(node)
+    wait_status(cluster, asked, "it answers again", lambda status: True)
     wait_found("site-layout")
-    before = 'site = "east";'
-    for line, names in (('site = "east"; distant = true;', ("site-differs", "site-layout")),
-                        ('site = "";', ("site-missing",)), ('site = "north";', ())):
-        rewrite(arbiter, before, line, file_of(arbiter))
-        restart(arbiter)
+    for node, before, line, names in (
+            (cluster["db2"], 'site = "west";', 'site = "east"; distant = true;', ("site-differs", "site-layout")),
+            (cluster["db2"], 'site = "east"; distant = true;', 'site = "west";', ("site-layout",)),
+            (arbiter, 'site = "east";', 'site = "";', ("site-missing",)),
+            (arbiter, 'site = "";', 'site = "north";', ())):
+        rewrite(node, before, line, file_of(node))
+        restart(node)
         wait_found(*names)
-        before = line
 
 
 @pytest.mark.parametrize("kind", ["mariadb", "postgresql"])
@@ -112,7 +114,7 @@ def test_what_a_distant_site_lacks(make_cluster, kind):
                 all(n["health"] == "ok" and not n["voter"] and not n["waiting_for"] for n in status["nodes"] if n["far"]))
     assert not site_findings(cluster, primary)
     members = json.loads(cluster.mhactl("-o", "json", "member", "list", node=primary).stdout)["members"]
-    assert [member["name"] for member in members if member["far"]] == [node.name for node in far.data]
+    assert {member["name"] for member in members if member["far"]} == {node.name for node in far.data}
     print(cluster.mhactl("status", node=primary).stdout)
 
     far.cut_off()
