@@ -100,11 +100,11 @@ def test_a_setting_that_shuts_everybody_out_is_taken_back(space):
     assert any("first, because no replica can follow it" in event["message"] for event in db.events())
 
 
-@pytest.mark.parametrize("server, instances", [("galera", 3), ("mariadb", 3), ("mariadb", 5)])
-def test_a_spec_that_breaks_copies_is_taken_back(space, server, instances):
+@pytest.mark.parametrize("server, pods", [("galera", 3), ("mariadb", 3), ("mariadb", 5)])
+def test_a_spec_that_breaks_copies_is_taken_back(space, server, pods):
     """It passes its trial, for which no copy is needed. Once a volume is lost, the donors' spec is what matters."""
     space.create("configmaps", {"metadata": {"name": "tool"}, "data": {"broken": "#!/bin/sh\necho 'Illegal instruction' >&2\nexit 132\n"}})
-    db = space.start(server, instances=instances)
+    db = space.start(server, replicas=pods)
     before = db.incarnations()
     db.change(podTemplate={"spec": {
         "volumes": [{"name": "tool", "configMap": {"name": "tool", "defaultMode": 0o755}}],
