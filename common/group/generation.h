@@ -9,8 +9,8 @@
  * snapshot comes. It keeps its promises, so no leader is elected with its vote before a lease that it supported has
  * ended.
  *
- * Of two whose founders did not know of each other, the later by their wall clocks wins, since its operator was told that
- * all others lose their writes. Within a second, the founders' places among the members decide.
+ * If two founders did not know of each other, the later one by wall clock wins: the preview of that takeover warned
+ * that all other hosts would lose their writes. Within the same second, the order of the members decides.
  *
  * The terms go on at least GENERATION_TERM_GAP higher, so that a side that was only cut off has not used them. It
  * cannot be much more, as PostgreSQL needs a file for each timeline that is skipped. A member that follows raises its
