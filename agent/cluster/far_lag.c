@@ -98,6 +98,7 @@ static void track_host(const struct far_lag *lag, const struct policy_input *inp
 {
     const Mha__DbObservation *db = running_db(input, policy_find_node(input, host->id));
     bool foreign = policy_gtid_resets_differ(input, db);
+    uint64_t held_us = host->held.at_us;
 
     if (db && host->held.end && (foreign || !policy_holds(db->received, host->held.end)))
         set_held(host, NULL);
@@ -108,6 +109,11 @@ static void track_host(const struct far_lag *lag, const struct policy_input *inp
             break;
         set_held(host, &lag->marks[i]);
     }
+    if (!db || !lag->count || host->held.at_us >= lag->marks[lag->count - 1].at_us)
+        host->stalled_since_us = 0;
+    else if (!host->stalled_since_us || host->held.at_us != held_us || db->received_log != host->received_log)
+        host->stalled_since_us = input->now_us;
+    host->received_log = db ? db->received_log : 0;
 }
 
 void far_lag_track(struct far_lag *lag, const struct policy_input *input)
@@ -124,7 +130,7 @@ void far_lag_track(struct far_lag *lag, const struct policy_input *input)
     for (struct far_host *host = lag->hosts; host < lag->hosts + POLICY_NODES_MAX; host++)
         if (host->id && !far_lag_concerns(input, policy_find_node(input, host->id))) {
             set_held(host, NULL);
-            host->id = 0;
+            *host = (struct far_host){0};
         }
     for (const struct policy_node *node = input->nodes; node < input->nodes + input->node_count; node++) {
         struct far_host *host;
@@ -209,6 +215,14 @@ struct far_loss far_lag_judge(const struct far_lag *lag, const struct policy_inp
             best = loss;
     }
     return best;
+}
+
+bool far_lag_has_stalled(const struct far_lag *lag, const struct policy_node *node)
+{
+    unsigned slot = lag && node->id ? slot_of(lag, node->id) : POLICY_NODES_MAX;
+    uint64_t since_us = slot < POLICY_NODES_MAX && lag->count ? lag->hosts[slot].stalled_since_us : 0;
+
+    return since_us && lag->marks[lag->count - 1].at_us > since_us + FAR_LAG_STALL_S * 1000000ull;
 }
 
 /* Short times are rounded up. */

@@ -10,6 +10,7 @@
 
 #define FAR_LAG_MARKS 32
 #define FAR_LAG_TEXT_BYTES 256
+#define FAR_LAG_STALL_S 30u
 
 struct far_mark {
     uint64_t at_us; /* the last time that the log was seen to end there */
@@ -22,8 +23,10 @@ struct far_lag {
     unsigned count;
     struct far_mark marks[FAR_LAG_MARKS]; /* the newest last; the older, the further apart */
     struct far_host {
-        uint64_t id;          /* 0: the slot is free */
-        struct far_mark held; /* the newest that it was seen to hold; all 0: none */
+        uint64_t id;               /* 0: the slot is free */
+        struct far_mark held;      /* the newest that it was seen to hold; all 0: none */
+        uint64_t received_log;     /* as it said last */
+        uint64_t stalled_since_us; /* it is up, lacks a mark, and receives nothing; 0: not so */
     } hosts[POLICY_NODES_MAX];
 };
 
@@ -42,6 +45,9 @@ void far_lag_track(struct far_lag *lag, const struct policy_input *input);
 void far_lag_free(struct far_lag *lag); /* it can be used again */
 /* Of the best of those hosts; one whose server is up goes first. `lag` may be NULL. */
 struct far_loss far_lag_judge(const struct far_lag *lag, const struct policy_input *input, node_set hosts);
+/* Whatever its server says: it is behind, and has received nothing for FAR_LAG_STALL_S in which the primary was seen.
+ * `lag` may be NULL. */
+bool far_lag_has_stalled(const struct far_lag *lag, const struct policy_node *node);
 /* To follow the site's name: "lacks ...". */
 void far_lag_describe(const struct far_loss *loss, const char *primary, char *text, size_t size);
 

@@ -166,6 +166,11 @@ static struct node_health judge_health(const struct policy_input *input, const s
         add_cause(&all, HEALTH_DATA_SUSPECT, why_suspect);
     else if (policy_doubt(input, node))
         add_cause(&all, HEALTH_DATA_IN_DOUBT, DOUBT_HEALTH);
+    else if (far_lag_has_stalled(input->far_lag, node) && !cluster_exclusion_find(input->state, node->id))
+        add_cause(
+            &all, HEALTH_NOT_REPLICATING,
+            SPRINTF("it receives nothing from %s, and has been behind for over %u s; see its server's log",
+                    policy_node_name(input, input->state->primary.node), FAR_LAG_STALL_S));
     add_cause(&all, failing[0] ? HEALTH_FAILING : HEALTH_FATAL_FINDING, endangers ? fault : failing);
     if (all.cause == HEALTH_OK && describe_vip_trouble(input, node, vip, sizeof vip))
         add_cause(&all, HEALTH_VIP_TROUBLE, vip);

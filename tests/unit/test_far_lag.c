@@ -1,5 +1,6 @@
 /* How much a distant site lacks. */
 #include "agent/cluster/far_lag.h"
+#include "agent/cluster/verdict.h"
 #include "tests/unit/site_fixture.h"
 
 #define TICK_US 100000u
@@ -153,6 +154,48 @@ static void test_wal_is_counted_in_bytes(void)
     far_lag_free(&lag);
 }
 
+static enum health_cause health_cause_of(unsigned id)
+{
+    static struct verdict verdict;
+
+    w.input.far_lag = &lag;
+    verdict_make(&w.input, NULL, 0, &verdict);
+    return verdict.health[id - 1].cause;
+}
+
+/* A receiver of PostgreSQL that fails again and again says that it streams. */
+static void test_who_receives_nothing_is_not_well(void)
+{
+    begin();
+    write_for(200, 3);
+    CU_ASSERT_EQUAL(health_cause_of(D), HEALTH_OK);
+    write_for(200, 3);
+    CU_ASSERT_EQUAL(health_cause_of(C), HEALTH_OK);
+    CU_ASSERT_EQUAL(health_cause_of(D), HEALTH_NOT_REPLICATING);
+    w.state.exclusions[w.state.exclusion_count++] =
+        (struct cluster_exclusion){.node = D, .kind = MHA__ASIDE_KIND__ASIDE_DRAIN};
+    CU_ASSERT_EQUAL(health_cause_of(D), HEALTH_OK);
+    w.state.exclusion_count = 0;
+    for (unsigned i = 0; i < 400; i++) { /* one large transaction arrives */
+        w.db[D].received_log++;
+        write_for(1, 3);
+    }
+    CU_ASSERT_EQUAL(health_cause_of(D), HEALTH_OK);
+}
+
+static void test_who_is_sent_nothing_is_well(void)
+{
+    begin();
+    for (unsigned i = 0; i < 400; i++)
+        pass_tick(0);
+    write_for(1, 0);
+    CU_ASSERT_EQUAL(health_cause_of(D), HEALTH_OK);
+    seen_from(C);
+    for (unsigned i = 0; i < 400; i++)
+        pass_tick(A);
+    CU_ASSERT_EQUAL(health_cause_of(D), HEALTH_OK);
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -164,6 +207,8 @@ int main(void)
         {"a copy that goes back", test_a_copy_that_goes_back},
         {"a lost primary's tail is not waited for", test_a_lost_primarys_tail_is_not_waited_for},
         {"WAL is counted in bytes", test_wal_is_counted_in_bytes},
+        {"who receives nothing is not well", test_who_receives_nothing_is_not_well},
+        {"who is sent nothing is well", test_who_is_sent_nothing_is_well},
     };
 
     return run_policy_tests("far lag", tests, sizeof tests / sizeof tests[0]);
