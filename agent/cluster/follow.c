@@ -448,7 +448,9 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         told = false; /* it was drained where the nodes are not told apart */
     if (!policy_distinguishes_nodes(input, theirs) && cluster_exclusion_find(input->state, input->self->id) &&
         !cluster_sync_find(&input->state->sync, input->self->id)) {
-        if (policy_freeze(input, output))
+        /* policy_rebuild_self has said what a rebuild waits for. */
+        if (policy_freeze(input, output) &&
+            cluster_exclusion_find(input->state, input->self->id)->kind == MHA__ASIDE_KIND__ASIDE_DRAIN)
             policy_set_reason(output, "drained: it no longer replicates");
         return;
     }

@@ -523,6 +523,27 @@ static void test_drained(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
 }
 
+/* Where the nodes are not told apart, it is frozen as a drained one is. */
+static void test_who_awaits_a_rebuild_is_not_drained(void)
+{
+    all_well();
+    sync_is(1, 0);
+    exclude(B, MHA__ASIDE_KIND__ASIDE_REBUILD, false);
+    w.raft.role = RAFT_FOLLOWER;
+    seen_from(B);
+    w.db[B].frozen_term = TERM;
+    w.db[B].receiving = w.db[B].acknowledging = false;
+    w.input.rebuild_id = w.state.exclusions[0].id;
+    w.input.rebuild_failed_us = NOW_US;
+    w.input.rebuild_failures = 1;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "to be rebuilt; the last attempt failed"));
+    w.state.exclusions[0].kind = MHA__ASIDE_KIND__ASIDE_DRAIN;
+    decide();
+    CU_ASSERT_STRING_EQUAL(w.out.waiting_for, "drained: it no longer replicates");
+}
+
 /* A was promoted in C's place, whose server cannot start without its binary log. */
 static void c_has_lost_its_log(enum db_waits kind)
 {
@@ -583,6 +604,7 @@ int main(void)
         {"ended while the primary hangs", test_ended_while_the_primary_hangs},
         {"what operators ask for", test_requests},
         {"a drained node", test_drained},
+        {"who awaits a rebuild is not drained", test_who_awaits_a_rebuild_is_not_drained},
         {"each drain has its own time", test_each_drain_has_its_own_time},
         {"maintenance", test_maintenance},
         {"a server that lost its log", test_a_lost_log},
