@@ -261,9 +261,11 @@ static bool judge_place(const struct admission *admission, const struct admissio
     if (!place->itself)
         return judge_clash(cluster, leaving, asked, error) &&
                judge_room(cluster, leaving, asked->arbiter, error);
-    /* An interrupted replacement leaves an even number. Otherwise the line was run on the wrong host. */
+    /* An interrupted replacement leaves an even number of voters, unless neither host has a vote. Otherwise the
+     * line was run on the wrong host. */
     if (place->predecessor && cluster->count <= admission->members_before &&
-        join_count_near(cluster) % 2 == 1)
+        join_count_near(cluster) % 2 == 1 &&
+        !(join_is_far(cluster, place->predecessor) && join_is_far(cluster, place->itself)))
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "%s is a member already, so it cannot replace %s; run this on the new host", asked->name,
                  place->predecessor->name);
@@ -288,8 +290,8 @@ bool admission_replace(struct admission *admission, const struct admission_clust
         return text_refuse(error, ADMISSION_TEXT_BYTES,
                            "%s cannot invite its own replacement; run this on a %s that stays", name,
                            name_host(cluster));
-    /* With an even number, the new host may be among the members already. */
-    if (join_count_near(cluster) % 2 == 1 &&
+    /* With an even number, or in a far site, the new host may be among the members already. */
+    if (join_count_near(cluster) % 2 == 1 && !join_is_far(cluster, member) &&
         !judge_room(cluster, goes_first(member, admission->arbiter) ? member : NULL, admission->arbiter,
                     error))
         return false;

@@ -96,15 +96,21 @@ bool join_choose_site(const struct admission_cluster *cluster, const struct admi
     return true;
 }
 
-unsigned join_count_near(const struct admission_cluster *cluster)
+bool join_is_far(const struct admission_cluster *cluster, const struct group_member *member)
 {
     const struct group_member *primary = NULL;
-    unsigned count = 0;
 
     for (unsigned i = 0; i < cluster->count; i++)
         if (cluster->members[i].id == cluster->primary)
             primary = &cluster->members[i];
+    return !member->arbiter && site_is_far(site_of(primary), site_of(member));
+}
+
+unsigned join_count_near(const struct admission_cluster *cluster)
+{
+    unsigned count = 0;
+
     for (unsigned i = 0; i < cluster->count; i++)
-        count += cluster->members[i].arbiter || !site_is_far(site_of(primary), site_of(&cluster->members[i]));
+        count += !join_is_far(cluster, &cluster->members[i]);
     return count;
 }

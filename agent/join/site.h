@@ -16,7 +16,9 @@ const struct site *join_inherited_site(const struct group_member *predecessor, b
 /* false: `error` says why it cannot be, and what to do. */
 bool join_choose_site(const struct admission_cluster *cluster, const struct admission_place *place,
                       const Mha__JoinRequest *asked, struct site *out, char error[ADMISSION_TEXT_BYTES]);
-/* The members on the primary's side: the hosts that are not far from it, and the arbiter wherever it stands. */
+/* It is a host that is far from the primary. An arbiter never is, wherever it stands. */
+bool join_is_far(const struct admission_cluster *cluster, const struct group_member *member);
+/* The members that are not. */
 unsigned join_count_near(const struct admission_cluster *cluster);
 
 #endif

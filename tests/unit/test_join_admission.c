@@ -423,6 +423,29 @@ static void redundancy_is_awaited_only_where_it_can_come(void)
     CU_ASSERT_TRUE(waits_for_redundancy(2)); /* the arbiter votes with the primary's side */
 }
 
+/* db6 has come for db5, and comes again with a new code. The voters are as many as ever. */
+static void a_distant_replacement_can_be_repeated(void)
+{
+    struct admission admission = begin_with_sites(false, "", false);
+
+    add_in_site("arb", "192.0.2.14:7420", true, &west);
+    add_in_site("db6", "192.0.2.16:7420", false, &far);
+    members[2].connected = members[4].connected = true;
+    request.name = (char *)"db6";
+    request.address = (char *)"192.0.2.16:7420";
+    CU_ASSERT(admission_replace(&admission, &cluster, "db3", error));
+    is_refused(&admission, "is a member already");
+    CU_ASSERT(admission_replace(&admission, &cluster, "db5", error));
+    gets_site(&admission, &far);
+
+    cluster.data_max = 4; /* db6 has taken the last place */
+    admission = (struct admission){.begun_us = NOW_US};
+    CU_ASSERT(admission_replace(&admission, &cluster, "db5", error));
+    request.name = (char *)"db7";
+    request.address = (char *)"192.0.2.17:7420";
+    is_refused(&admission, "too many");
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -442,6 +465,7 @@ int main(void)
     CU_ADD_TEST(suite, a_host_names_its_site);
     CU_ADD_TEST(suite, a_successor_has_the_site_of_its_predecessor);
     CU_ADD_TEST(suite, redundancy_is_awaited_only_where_it_can_come);
+    CU_ADD_TEST(suite, a_distant_replacement_can_be_repeated);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;
