@@ -211,13 +211,29 @@ static void foresee_loss(const struct assessment *all, node_set lost, struct for
 
 /* ---- all sites ---- */
 
-static void append_far_sites(const struct verdict *verdict, char *text, size_t size)
+static bool awaits_rebuild(const struct policy_input *input, const struct policy_node *node)
 {
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, node->id);
+
+    return (exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD) ||
+           policy_needs_rebuild(input, node) != NEED_NONE;
+}
+
+static void append_far_sites(const struct policy_input *input, const struct verdict *verdict, char *text,
+                             size_t size)
+{
+    node_set usable = select_nodes(input, has_data) & ~select_nodes(input, awaits_rebuild);
+
     for (const struct site_verdict *site = verdict->sites; site < verdict->sites + verdict->site_count;
-         site++)
-        if (site->lag_text[0])
+         site++) {
+        if (!site->lag_text[0])
+            continue;
+        if (usable & members_of_site(input, site->name))
             text_append(text, size, "; %s %s; to let it take over, run there: mhactl failover --to-site %s",
                         site->name, site->lag_text, site->name);
+        else
+            text_append(text, size, "; %s is no fallback until a host there is rebuilt", site->name);
+    }
 }
 
 static void describe_site(const struct assessment *all, struct site_verdict *site, struct verdict *out)
@@ -235,7 +251,7 @@ static void describe_site(const struct assessment *all, struct site_verdict *sit
         return;
     snprintf(line, sizeof line, "If %s fails: %s", site->name, sure.text);
     if (sure.harm == HARM_STOP && members & node_set_of(input, all->primary))
-        append_far_sites(out, line, sizeof line);
+        append_far_sites(input, out, line, sizeof line);
     if (worst.harm > sure.harm && worst.harm > HARM_WAIT) {
         text_append(line, sizeof line, ". But ");
         append_names(input, unplaced, " and ", line, sizeof line);

@@ -223,6 +223,28 @@ static void test_an_address_for_each_site(void)
     CU_ASSERT_EQUAL(verdict.health[C - 1].cause, HEALTH_VIP_DIFFERS);
 }
 
+static bool suggests_takeover(void)
+{
+    judge();
+    return strstr(verdict.if_one_fails, "mhactl failover --to-site far") != NULL;
+}
+
+/* As the old site does after a takeover. */
+static void test_a_site_that_awaits_rebuilds(void)
+{
+    sites_are_well(4, "eeffe", "b", 1);
+    w.state.exclusions[w.state.exclusion_count++] =
+        (struct cluster_exclusion){.node = C, .kind = MHA__ASIDE_KIND__ASIDE_REBUILD};
+    CU_ASSERT_TRUE(suggests_takeover());
+    usable(&w.db[D], 104);
+    w.db[D].received = w.db[D].executed = (char *)"0-1-10,0-4-11";
+    CU_ASSERT_FALSE(suggests_takeover());
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(verdict.if_one_fails, "; far is no fallback until a host there is rebuilt."));
+    w.state.exclusions[0].kind = MHA__ASIDE_KIND__ASIDE_DRAIN; /* a takeover ends that */
+    CU_ASSERT_TRUE(suggests_takeover());
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -230,6 +252,7 @@ int main(void)
         {"the promotion rule agrees", test_the_promotion_rule_agrees},
         {"standing by is no waiting", test_standing_by_is_no_waiting},
         {"an address for each site", test_an_address_for_each_site},
+        {"a site that awaits rebuilds", test_a_site_that_awaits_rebuilds},
     };
 
     return run_policy_tests("site forecast", tests, sizeof tests / sizeof tests[0]);
