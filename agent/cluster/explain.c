@@ -30,7 +30,7 @@ static void add_missing(const struct position *target, const struct position *th
     struct position_missing missing;
 
     if (!position_missing(target, theirs, &missing))
-        add_text(room, ": nothing is missing%s%s.\n", later[0] ? ", except " : "", later);
+        add_text(room, ": %s%snothing is missing.\n", later, later[0] ? " may be lost; up to then, " : "");
     else if (missing.counted)
         add_text(room, ": %llu transaction%s missing: %s%s%s.\n", (unsigned long long)missing.count,
                  missing.count == 1 ? " is" : "s are", missing.ranges, later[0] ? ", and " : "", later);

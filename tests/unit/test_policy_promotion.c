@@ -484,8 +484,8 @@ static void test_what_would_be_lost(void)
     expect_explained("of the sync member c: 1 transaction is missing: 0-1-11 to 0-1-11.");
     expect_explained("b is in the sync set");
     w.db[A].received = w.db[A].executed = (char *)"0-1-10";
-    expect_explained(
-        "of the last primary a, as last reported 2 s ago: nothing is missing, except what it wrote after");
+    expect_explained("of the last primary a, as last reported 2 s ago: what it wrote after that may be lost; "
+                     "up to then, nothing is missing.");
     w.nodes[A - 1].report = NULL;
     sync_is(1, 0);
     expect_explained("of the last primary a: what it held is unknown");
