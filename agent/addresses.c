@@ -122,8 +122,20 @@ void agent_gather_addresses(struct agent *agent)
 
 /* ---- actions ---- */
 
-static void lease_or_release(struct vip *vip, const struct step_action *action)
+/* Only the leader hears the arbiter all the time. */
+static unsigned members_heard(const struct policy_input *input)
 {
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < input->node_count; i++)
+        count += policy_node_reachable(input, &input->nodes[i]) &&
+                 (!input->nodes[i].arbiter || input->raft->leader == input->self->id);
+    return count;
+}
+
+static void lease_or_release(const struct agent *agent, struct vip *vip, const struct step_action *action)
+{
+    vip_set_members_heard(vip, members_heard(&agent->step.input));
     if (action->until_us)
         vip_lease(vip, action->epoch, action->until_us);
     else
@@ -135,12 +147,12 @@ void agent_lease_primary(struct agent *agent, const struct step_action *action)
     bool between_two = action->until_us && vip_change_releases(&agent->vip_change);
 
     for (unsigned i = between_two ? 1 : 0; i < first_reader(agent); i++)
-        lease_or_release(agent->addresses[i].vip, action);
+        lease_or_release(agent, agent->addresses[i].vip, action);
 }
 
 void agent_lease_reader(struct agent *agent, const struct step_action *action)
 {
-    lease_or_release(agent->addresses[first_reader(agent) + action->reader].vip, action);
+    lease_or_release(agent, agent->addresses[first_reader(agent) + action->reader].vip, action);
 }
 
 void agent_log_readers(struct agent *agent)

@@ -133,6 +133,8 @@ void address_request(struct address *address, uint64_t now_us, const struct keep
         return;
     else if (!address->facts.own)
         verdict = lease_grant(&address->lease, now_us, request->epoch, request->deadline_us);
+    if (verdict == LEASE_ACCEPTED && request->kind == KEEPER_LEASE)
+        lease_set_members_heard(&address->lease, now_us, request->members_heard);
     if (verdict == LEASE_ACCEPTED)
         address->removal_reason = request->kind == KEEPER_LEASE ? "its lease has expired" : "it was released";
     address->facts.verdict = verdict;

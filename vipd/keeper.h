@@ -18,7 +18,7 @@ enum keeper_kind { KEEPER_NOTHING, KEEPER_LEASE, KEEPER_RELEASE };
 struct keeper_requests {
     struct keeper_request {
         uint64_t kind; /* enum keeper_kind */
-        uint64_t epoch, deadline_us;
+        uint64_t epoch, deadline_us, members_heard;
     } of[VIPD_ADDRESSES_MAX];
 };
 

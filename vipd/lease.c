@@ -85,6 +85,13 @@ static void announce_afresh(struct vip_lease *lease, uint64_t now_us)
     lease->announce_us = now_us;
 }
 
+void lease_set_members_heard(struct vip_lease *lease, uint64_t now_us, uint64_t count)
+{
+    if (count > lease->members_heard && lease->held)
+        announce_afresh(lease, now_us);
+    lease->members_heard = count;
+}
+
 void lease_set_held(struct vip_lease *lease, uint64_t now_us, bool held)
 {
     if (held) {

@@ -86,6 +86,7 @@ struct vip_lease {
     uint64_t retry_us;        /* no new attempt before this */
     uint64_t announce_us;     /* the next announcement */
     unsigned announced;       /* how many since the burst began */
+    uint64_t members_heard;   /* by the agent's last lease */
     uint64_t removal_us;      /* the measured cost of a removal: the worst, slowly forgotten */
 };
 
@@ -96,6 +97,9 @@ enum lease_verdict lease_grant(struct vip_lease *lease, uint64_t now_us, uint64_
                                uint64_t deadline_us);
 /* LEASE_ACCEPTED or LEASE_EPOCH_TOO_LOW. */
 enum lease_verdict lease_release(struct vip_lease *lease, uint64_t epoch);
+/* How many members the agent hears. One more means that a part of the network may be back, whose clients have missed the
+ * announcements and still send to the last holder: the burst begins anew. */
+void lease_set_members_heard(struct vip_lease *lease, uint64_t now_us, uint64_t count);
 /* The program ends: no lease any more. */
 void lease_end(struct vip_lease *lease);
 

@@ -39,6 +39,7 @@ struct vip {
     enum wanted wanted;
     uint64_t wanted_epoch;
     uint64_t wanted_deadline_us;
+    unsigned members_heard;
     bool wanted_sent;   /* on this connection */
     uint64_t wanted_id; /* of the request that carried it */
     bool wanted_answered;
@@ -146,6 +147,7 @@ static bool send_lease(struct vip *vip)
     lease.address = vip->address;
     lease.epoch = vip->wanted_epoch;
     lease.deadline_us = vip->wanted_deadline_us;
+    lease.members_heard = vip->members_heard;
     if (!send_request(vip, &lease.base))
         return false;
     vip->leased = true;
@@ -371,6 +373,11 @@ static bool is_granted(const struct vip *vip, uint64_t epoch, uint64_t deadline_
     return vip->wanted == WANT_LEASE && vip->wanted_epoch == epoch &&
            vip->wanted_deadline_us == deadline_us && vip->wanted_sent &&
            (!vip->wanted_answered || (vip->state.epoch == epoch && vip->state.deadline_us == deadline_us));
+}
+
+void vip_set_members_heard(struct vip *vip, unsigned count)
+{
+    vip->members_heard = count;
 }
 
 void vip_lease(struct vip *vip, uint64_t epoch, uint64_t deadline_us)

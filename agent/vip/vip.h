@@ -70,6 +70,8 @@ void vip_free(struct vip *vip);
 /* Hold the address until `deadline_us` for `epoch` (the Raft term of the leadership). Call it with each
  * renewal. */
 void vip_lease(struct vip *vip, uint64_t epoch, uint64_t deadline_us);
+/* For vipd, with the next renewal (lease_set_members_heard). */
+void vip_set_members_heard(struct vip *vip, unsigned count);
 /* Give the address up; `released_epoch` of the state confirms it. Call it again as often as convenient: it is
  * sent once. */
 void vip_release(struct vip *vip, uint64_t epoch);

@@ -381,6 +381,20 @@ static void test_burst_then_slow_refresh(void)
     }
 }
 
+static void test_a_member_that_returns_repeats_the_burst(void)
+{
+    setup();
+    lease_set_members_heard(&lease, now, 3);
+    take(1, 200 * SECOND);
+    CU_ASSERT_EQUAL(step(), LEASE_ANNOUNCE);
+    lease_set_members_heard(&lease, now, 3);
+    lease_set_members_heard(&lease, now, 2);
+    CU_ASSERT_EQUAL(lease_next(&lease, now).action, LEASE_WAIT);
+    lease_set_members_heard(&lease, now, 3);
+    CU_ASSERT_EQUAL(step(), LEASE_ANNOUNCE);
+    CU_ASSERT_EQUAL(lease.announced, 1);
+}
+
 static void test_links(void)
 {
     setup();
@@ -528,6 +542,7 @@ int main(void)
     CU_ADD_TEST(suite, test_the_next_holder_is_no_conflict);
     CU_ADD_TEST(suite, test_probe_that_cannot_be_sent_costs_no_time);
     CU_ADD_TEST(suite, test_burst_then_slow_refresh);
+    CU_ADD_TEST(suite, test_a_member_that_returns_repeats_the_burst);
     CU_ADD_TEST(suite, test_links);
     CU_ADD_TEST(suite, test_end);
     CU_ADD_TEST(suite, test_random_walks);

@@ -61,6 +61,7 @@ bool packet_parse(const uint8_t *data, size_t size, struct packet_request *out)
         out->kind = PACKET_LEASE;
         out->epoch = request->lease->epoch;
         out->deadline_us = request->lease->deadline_us;
+        out->members_heard = request->lease->members_heard;
         return copy_address(request->lease->address, out);
     case MHA__VIP_REQUEST__BODY_RELEASE:
         out->kind = PACKET_RELEASE;

@@ -22,6 +22,7 @@ struct packet_request {
     char address[IP_ADDRESS_TEXT_BYTES]; /* as sent; one of ours or not */
     uint64_t epoch;
     uint64_t deadline_us;
+    uint32_t members_heard;
     bool wants_clients;    /* query */
     unsigned client_count; /* of a VipTell */
     size_t clients6_size;

@@ -226,7 +226,7 @@ static bool take_request(struct server *server, struct connection *connection, s
         if (request->kind == PACKET_LEASE || request->kind == PACKET_RELEASE)
             batch->for_keeper.of[asked->address] =
                 (struct keeper_request){request->kind == PACKET_LEASE ? KEEPER_LEASE : KEEPER_RELEASE,
-                                        request->epoch, request->deadline_us};
+                                        request->epoch, request->deadline_us, request->members_heard};
     }
     recv(connection->fd, packet, sizeof packet, MSG_DONTWAIT);
     batch->count++;
