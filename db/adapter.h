@@ -235,7 +235,8 @@ struct adapter_call {
  *                      acknowledging, or `standing_by`: by the account of those whose acknowledgements
  *                      never count, and giving none. Which of the two changes only while the receiver is
  *                      stopped. Nothing if it does so already. If `counted_on`, it drops nothing
- *                      that it has received: an error if it cannot be applied
+ *                      that it has received: an error if it cannot be applied. With `fetch_again`, what a
+ *                      standby has received from the same source may be dropped all the same
  *   promote            replication ended and forgotten, epoch record written, rule in force; still
  *                      read-only
  *   open               writable, if the newest epoch record is `epoch` and the lease is valid

@@ -43,6 +43,7 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
         out->body.follow.epoch = order->epoch;
         out->body.follow.standing_by = order->standing_by;
         out->body.follow.counted_on = order->counted_on;
+        out->body.follow.fetch_again = order->fetch_again;
         out->body.follow.unsynced = order->unsynced;
         out->body.follow.may_be_torn = order->may_be_torn;
         break;
@@ -144,6 +145,7 @@ bool db_order_unpack(const Mha__DbRequest *request, struct db_order *out)
         out->port = request->follow->port;
         out->standing_by = request->follow->standing_by;
         out->counted_on = request->follow->counted_on;
+        out->fetch_again = request->follow->fetch_again;
         out->unsynced = request->follow->unsynced;
         out->may_be_torn = request->follow->may_be_torn;
         return take_text(out->host, sizeof out->host, request->follow->host) && out->host[0] && out->port &&

@@ -60,6 +60,7 @@ struct db_order {
     bool standing_by;   /* follow: without acknowledging */
     bool was_chosen;    /* freeze: it is the last primary that was chosen, so it has nothing to apply */
     bool counted_on;    /* follow: what it received is not dropped, even if it cannot be applied */
+    bool fetch_again;   /* follow: but for what it received from this source while it stood by */
     bool unsynced;      /* follow: it acknowledges without syncing what it received */
     bool may_be_torn;   /* follow: it has done so, and a power cut may have damaged that */
     const char *reason; /* fence; static, or as long as what the order was made from */

@@ -32,6 +32,7 @@ struct received_memory {
     struct received_note note;
     struct position received; /* as a replica */
     struct received_unsynced unsynced;
+    bool fetches_again; /* by the last order to follow; no part of the note's text */
 };
 
 void received_write(const struct received_memory *memory, char text[RECEIVED_TEXT_BYTES]);

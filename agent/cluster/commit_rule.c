@@ -210,11 +210,14 @@ const char *policy_member_holds(const struct policy_input *input, const struct s
     const struct policy_node *node = policy_find_node(input, member->node);
     const Mha__DbObservation *db = node && !node->self ? policy_fresh_db(input, node) : NULL;
 
-    if (db && db->state == MHA__DB_STATE__DB_UP && db->incarnation == member->incarnation &&
-        db->source_epoch == input->state->primary.epoch && policy_holds_durably(input, db) &&
-        !policy_gtid_resets_differ(input, db))
-        return db->received;
-    return NULL;
+    if (!db || db->state != MHA__DB_STATE__DB_UP || db->incarnation != member->incarnation ||
+        db->source_epoch != input->state->primary.epoch || !policy_holds_durably(input, db) ||
+        policy_gtid_resets_differ(input, db))
+        return NULL;
+    /* Until it has changed over, it may drop its relay log to fetch that again (follow.c). */
+    if (policy_one_replica_counts(input) && (db->standby_account || !db->receiving))
+        return db->executed;
+    return db->received;
 }
 
 unsigned policy_holders(const struct policy_tracker *tracker, const struct policy_input *input,

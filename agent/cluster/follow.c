@@ -243,8 +243,21 @@ static void name_rebuild(const struct policy_input *input, struct policy_output 
                           primary->name, input->self->name);
 }
 
+/* It has joined the sync set to put commits in a second site. MariaDB would first apply its backlog, for however long,
+ * and receive nothing meanwhile. It may fetch that again instead: the replica that has been a member for longest holds all
+ * that was acknowledged, and stays until this one does (policy_member_holds). */
+static bool may_fetch_again(const struct policy_input *input)
+{
+    const struct sync_set *sync = &input->state->sync;
+    const struct policy_node *first = sync->count > 2 ? policy_find_node(input, sync->members[1].node) : NULL;
+
+    return first && policy_one_replica_counts(input) && input->raft->current && input->db->standing_by &&
+           policy_separation(input, input->self) == SEPARATION_OTHER_SITE &&
+           policy_member_holds(input, &sync->members[1]) && policy_acknowledges(input, first);
+}
+
 /* It follows the primary of this term, and only how is to be changed, or its receiver has failed: in both
- * ways it keeps what it has. */
+ * ways it keeps all that it is counted on for. */
 static void adjust_following(struct policy_tracker *tracker, const struct policy_input *input,
                              struct policy_output *output, const struct policy_node *primary,
                              const Mha__DbObservation *theirs)
@@ -260,6 +273,8 @@ static void adjust_following(struct policy_tracker *tracker, const struct policy
                    (db->receiving ? db->standing_by : db->standby_account) == standing_by))
         return;
     order_follow(input, output, primary, standing_by);
+    if (output->order.op == DB_OP_FOLLOW)
+        output->order.fetch_again = !standing_by && may_fetch_again(input);
     if (again) {
         was_told_again(tracker, input, output);
         policy_set_reason(output, "restarting replication from %s: %s", primary->name,

@@ -58,9 +58,10 @@ static void read_received(const Mha__DbObservation *db, struct position *out)
 static void update_replica(struct received_memory *memory, enum db_op op, const Mha__DbObservation *db)
 {
     bool restarted = replication_restarted(&memory->note, op, db);
+    bool may_go_back = op == DB_OP_PROMOTE || (op == DB_OP_FOLLOW && memory->fetches_again);
     struct position received;
 
-    if (op != DB_OP_PROMOTE && position_parse(db->received, &received) &&
+    if (!may_go_back && position_parse(db->received, &received) &&
         position_went_back(&memory->received, &received)) {
         memory->note.dropped++;
         memory->note.lost_by_start = true;
@@ -150,10 +151,11 @@ bool received_update(struct received_memory *memory, enum db_op op, const struct
     return !notes_equal(&before, note);
 }
 
-void received_complete_order(const struct received_memory *memory, struct db_order *order)
+void received_complete_order(struct received_memory *memory, struct db_order *order)
 {
     if (order->op != DB_OP_FOLLOW)
         return;
+    memory->fetches_again = order->fetch_again;
     order->unsynced = memory->unsynced.wanted;
     order->may_be_torn = memory->unsynced.noted;
 }

@@ -27,7 +27,7 @@
 bool received_update(struct received_memory *memory, enum db_op op, const struct sync_member *member,
                      Mha__DbObservation *db);
 /* Adds to an order to follow how the server is to receive. The dbworker does not go by its own reading of
- * agent.conf, which may be newer than the note. */
-void received_complete_order(const struct received_memory *memory, struct db_order *order);
+ * agent.conf, which may be newer than the note. Remembers whether the position may go back by that order. */
+void received_complete_order(struct received_memory *memory, struct db_order *order);
 
 #endif

@@ -164,6 +164,14 @@ static bool is_shut_out(const struct policy_input *input, const struct policy_me
                 : member->trouble_since_us != 0);
 }
 
+/* It may be fetching a long backlog again (follow.c). It is given the time, but no commit is to wait for it. */
+static bool is_far_behind(const struct policy_input *input, const struct policy_member *member)
+{
+    return member->behind_since_us && input->now_us >= member->behind_since_us + POLICY_CHANGE_OVER_US &&
+           policy_one_replica_counts(input) &&
+           policy_separation(input, policy_find_node(input, member->id)) == SEPARATION_OTHER_SITE;
+}
+
 /* The first member to be dropped, as an index into tracker->nodes; node_count: none. A member that is in
  * trouble but not due yet is sound. "A drop is proposed only after a quorum has answered a round that was
  * sent after the member was found gone": a leader that is cut off itself must not shrink the set to itself.
@@ -180,7 +188,7 @@ static unsigned first_gone(const struct policy_tracker *tracker, const struct po
         if (since_us)
             output->db_watch = true;
         if (!since_us || input->now_us < due_us) {
-            *sound += !is_shut_out(input, &tracker->nodes[i]);
+            *sound += !is_shut_out(input, &tracker->nodes[i]) && !is_far_behind(input, &tracker->nodes[i]);
             if (since_us)
                 policy_wake_at(output, due_us);
         } else if (input->raft->round_sent_us > since_us && gone == tracker->node_count) {
@@ -210,6 +218,7 @@ static bool is_needed_yet(const struct policy_tracker *tracker, const struct pol
         return false;
     for (unsigned i = 0; i < tracker->node_count; i++)
         others += tracker->nodes[i].id != node && tracker->nodes[i].trouble_since_us == 0 &&
+                  !is_far_behind(input, &tracker->nodes[i]) &&
                   (leaves || !is_catching_up(input, &tracker->nodes[i]));
     return others < input->state->sync.acks;
 }
@@ -251,7 +260,7 @@ static void replace_or_lower_acks(struct policy_tracker *tracker, const struct p
         policy_accounts_are_locked(input) ? NULL : next_to_join(tracker, input);
 
     if (standby && input->state->sync.count < CLUSTER_SYNC_MAX) {
-        policy_propose_join(input, output, standby, ": another member is gone");
+        policy_propose_join(input, output, standby, ": it replaces another member");
         return;
     }
     if (input->state->sync.acks == 1)
@@ -514,8 +523,7 @@ static const struct policy_node *wanted_standby(const struct policy_tracker *tra
         if (policy_is_near(tracker, input, &input->nodes[i]) &&
             (is_recent(input, nearness_of(tracker, input->nodes[i].id).applied_us) ||
              policy_never_promoted(input, member) || is_due(input, &tracker->nodes[0]) ||
-             (class_of(input, &input->nodes[i]) < class_of(input, member) &&
-              policy_fresh_db(input, &input->nodes[i])->drain_ms < POLICY_BACKLOG_US / 2000)) &&
+             class_of(input, &input->nodes[i]) < class_of(input, member)) &&
             policy_separation(input, &input->nodes[i]) != SEPARATION_FAR &&
             is_outdone(input, tracker->nodes[0].id, input->nodes[i].id))
             return &input->nodes[i];

@@ -106,17 +106,27 @@ const struct field policy_trace_decide_fields[] = {FIELD(struct policy_input, vi
                                                    FIELD_END};
 
 /* With the prefix "db_"; the names are told one by one. */
-const struct field policy_trace_order_fields[] = {
-    FIELD_OF_ENUM(struct db_order, op, db_ops),     FIELD(struct db_order, epoch, U64),
-    FIELD(struct db_order, acks, UNSIGNED),         FIELD_OF_CHARS(struct db_order, node),
-    FIELD(struct db_order, allowed, BOOL),          FIELD(struct db_order, timeout_us, U64),
-    FIELD(struct db_order, spare_backups, BOOL),    FIELD_OF_CHARS(struct db_order, target),
-    FIELD_OF_CHARS(struct db_order, host),          FIELD(struct db_order, port, UNSIGNED),
-    FIELD(struct db_order, standing_by, BOOL),      FIELD(struct db_order, counted_on, BOOL),
-    FIELD(struct db_order, was_chosen, BOOL),       FIELD(struct db_order, galera.action, UNSIGNED),
-    FIELD(struct db_order, galera.seqno, U64),      FIELD(struct db_order, galera.afresh, BOOL),
-    FIELD(struct db_order, galera.keep_data, BOOL), FIELD_OF_CHARS(struct db_order, galera.donors),
-    FIELD(struct db_order, reason, TEXT),           FIELD_END};
+const struct field policy_trace_order_fields[] = {FIELD_OF_ENUM(struct db_order, op, db_ops),
+                                                  FIELD(struct db_order, epoch, U64),
+                                                  FIELD(struct db_order, acks, UNSIGNED),
+                                                  FIELD_OF_CHARS(struct db_order, node),
+                                                  FIELD(struct db_order, allowed, BOOL),
+                                                  FIELD(struct db_order, timeout_us, U64),
+                                                  FIELD(struct db_order, spare_backups, BOOL),
+                                                  FIELD_OF_CHARS(struct db_order, target),
+                                                  FIELD_OF_CHARS(struct db_order, host),
+                                                  FIELD(struct db_order, port, UNSIGNED),
+                                                  FIELD(struct db_order, standing_by, BOOL),
+                                                  FIELD(struct db_order, counted_on, BOOL),
+                                                  FIELD(struct db_order, was_chosen, BOOL),
+                                                  FIELD(struct db_order, galera.action, UNSIGNED),
+                                                  FIELD(struct db_order, galera.seqno, U64),
+                                                  FIELD(struct db_order, galera.afresh, BOOL),
+                                                  FIELD(struct db_order, galera.keep_data, BOOL),
+                                                  FIELD_OF_CHARS(struct db_order, galera.donors),
+                                                  FIELD(struct db_order, reason, TEXT),
+                                                  FIELD(struct db_order, fetch_again, BOOL),
+                                                  FIELD_END};
 
 const struct field policy_trace_output_fields[] = {FIELD(struct policy_output, db_watch, BOOL),
                                                    FIELD(struct policy_output, lease_epoch, U64),

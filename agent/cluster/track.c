@@ -146,6 +146,16 @@ static bool applies_backlog(const struct policy_input *input, const struct polic
            db->standby_account && db->receiver_stopped && db->applying && !db->drained;
 }
 
+static bool holds_the_mark(const struct policy_tracker *tracker, const struct policy_input *input,
+                           const struct sync_member *member)
+{
+    const char *held = policy_member_holds(input, member);
+    struct position position;
+
+    return tracker->near_mark_us && held && position_parse(held, &position) &&
+           position_contains(&position, &tracker->near_mark);
+}
+
 static void track_member(struct policy_tracker *tracker, const struct policy_input *input,
                          const struct sync_member *who, struct policy_member *member)
 {
@@ -157,6 +167,8 @@ static void track_member(struct policy_tracker *tracker, const struct policy_inp
         at_once = true;
     }
     member->trouble = trouble;
+    if (!trouble && holds_the_mark(tracker, input, who))
+        member->behind_since_us = 0;
     if (!trouble)
         member->trouble_since_us = 0;
     else if (!member->trouble_since_us)
@@ -190,6 +202,7 @@ static void track_members(struct policy_tracker *tracker, const struct policy_in
         *member = (struct policy_member){.id = sync->members[i].node,
                                          .joined_us = tracker->members_known ? input->now_us : 0};
         member->free_us = member->joined_us;
+        member->behind_since_us = input->now_us;
         for (unsigned j = 0; j < before_count; j++)
             if (before[j].id == member->id)
                 *member = before[j];

@@ -22,7 +22,7 @@
 /* How long an ending receiver dials its source. 10.11 is spared that by stop_receiver; 11.8 was not by
  * anything that was tried (5 s with its default of 5, 1 s with 1, which is the least: 0 means no limit). */
 #define DIAL_TIMEOUT_S "1"
-#define TLS_TIMEOUT_S 1u
+#define SOURCE_TIMEOUT_S 1u
 
 /* gtid_binlog_pos, gtid_slave_pos and gtid_binlog_state, in this order, without what changed no data. */
 static enum error_code ask_positions(struct session *session, struct position out[3], struct error *err)
@@ -275,7 +275,7 @@ static enum error_code demand_tls(const struct adapter *adapter, struct session 
 
     if (!adapter->settings->replication_tls || peer_tls_verifies(adapter->settings))
         return ERR_OK;
-    mysql = connection_new(TLS_TIMEOUT_S, TLS_TIMEOUT_S);
+    mysql = connection_new(SOURCE_TIMEOUT_S, SOURCE_TIMEOUT_S);
     if (!mysql)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
     own_account(adapter->settings, true, user, sizeof user);
@@ -312,6 +312,46 @@ static enum error_code receives_well(struct adapter *adapter, struct session *se
     return code;
 }
 
+/* The file that the applier has got to is not purged there, and begins with nothing that is missing here. */
+static bool source_has_the_backlog(const struct adapter *adapter, struct session *session,
+                                   const struct replica_status *status)
+{
+    MYSQL *mysql = connection_new(SOURCE_TIMEOUT_S, SOURCE_TIMEOUT_S);
+    MYSQL_RES *result = NULL;
+    MYSQL_ROW row = NULL;
+    struct position executed, before;
+    char query[QUOTE_BYTES + 64];
+    struct error err;
+
+    snprintf(query, sizeof query, "SELECT BINLOG_GTID_POS(%s, 4)",
+             QUOTED(MYSQL_STRING, status->applier_file));
+    if (mysql &&
+        connection_as_replica(mysql, adapter->settings, status->host, status->port, status->user, &err) ==
+            ERR_OK &&
+        mysql_query(mysql, query) == 0 && (result = mysql_store_result(mysql)))
+        row = mysql_fetch_row(result);
+    bool has = row && row[0] && position_parse(row[0], &before) &&
+               mariadb_executed(session, &executed, &err) == ERR_OK && position_contains(&executed, &before);
+    if (result)
+        mysql_free_result(result);
+    if (mysql)
+        mysql_close(mysql);
+    return has;
+}
+
+/* CHANGE MASTER empties the relay log, even if only the account changes. To fetch a backlog again takes far less time
+ * than to apply it. */
+static bool may_fetch_again(const struct adapter *adapter, struct session *session,
+                            const struct db_order *order, const struct replica_status *status)
+{
+    char standby[DB_TEXT_BYTES];
+
+    own_account(adapter->settings, true, standby, sizeof standby);
+    return order->fetch_again && status->receiving && status->lag_s > 0 &&
+           strcmp(status->user, standby) == 0 && ip_host_equal(status->host, order->host) &&
+           status->port == order->port && source_has_the_backlog(adapter, session, status);
+}
+
 enum error_code mariadb_follow(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     const char *host = call->order->host;
@@ -334,7 +374,9 @@ enum error_code mariadb_follow(struct adapter *adapter, struct adapter_call *cal
     TRY(set_up_replica(session, err));
     /* With both threads stopped there is nothing left to save, unless this node is counted on for it: what
      * was not applied comes again from the new source. */
-    if (status.configured && (status.receiver_runs || status.applying || counted_on)) {
+    if (may_fetch_again(adapter, session, call->order, &status)) {
+        TRY(stop_receiver(session, call, err));
+    } else if (status.configured && (status.receiver_runs || status.applying || counted_on)) {
         TRY(start_applier(adapter, session, &status, err));
         TRY(stop_receiver(session, call, err));
         /* what is applied late would take as long: it comes again, too */

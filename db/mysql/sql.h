@@ -273,7 +273,8 @@ struct replica_status {
     uint64_t log_position;
     char applied_log_file[512]; /* MySQL: the same, up to where all is applied */
     uint64_t applied_log_position;
-    uint64_t applied_log; /* on either server, as sql_received_log; for estimates only */
+    char applier_file[512]; /* on either server, the source's file that the applier has got to */
+    uint64_t applied_log;   /* on either server, as sql_received_log; for estimates only */
     char receiver_state[64], applier_state[64]; /* what they are at, as the process list has it */
     char receiver_error[256];
     char applier_error[512]; /* its number and place, and its private text */

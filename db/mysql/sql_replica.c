@@ -137,7 +137,7 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    char text[64], applied_file[512] = "";
+    char text[64];
     uint64_t applied = 0;
     enum error_code code = session_ask(session, STATEMENT_REPLICA_STATUS, NO_ARGUMENTS, &result, err);
 
@@ -182,10 +182,10 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
         copy_column(result, row, "Relay_Source_Log_File", NULL, out->applied_log_file,
                     sizeof out->applied_log_file);
         out->applied_log_position = number_column(result, row, "Exec_Source_Log_Pos", NULL);
-        copy_column(result, row, "Relay_Master_Log_File", "Relay_Source_Log_File", applied_file,
-                    sizeof applied_file);
+        copy_column(result, row, "Relay_Master_Log_File", "Relay_Source_Log_File", out->applier_file,
+                    sizeof out->applier_file);
         applied = number_column(result, row, "Exec_Master_Log_Pos", "Exec_Source_Log_Pos");
-        out->applied_log = place_in_log(applied_file, applied);
+        out->applied_log = place_in_log(out->applier_file, applied);
         copy_column(result, row, "Slave_IO_State", "Replica_IO_State", out->receiver_state,
                     sizeof out->receiver_state);
         copy_column(result, row, "Slave_SQL_Running_State", "Replica_SQL_Running_State", out->applier_state,
@@ -196,7 +196,7 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
     mysql_free_result(result);
     find_reason(session, out);
     if (out->applier_errno)
-        word_applier_error(out, applied_file, applied);
+        word_applier_error(out, out->applier_file, applied);
     return ERR_OK;
 }
 

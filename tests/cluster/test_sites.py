@@ -97,6 +97,34 @@ def test_the_other_site_is_lost_and_comes_back(cluster):
     assert cluster.judge() == []
 
 
+def test_a_site_with_a_backlog_acknowledges(make_cluster):
+    """MariaDB cannot change its replication account and keep its relay log. The other site needs two minutes for what it missed."""
+    cluster = make_cluster(kind="mariadb", **LAYOUTS["2+2"])
+    primary = begin(cluster)
+    primary.server.query("CREATE TABLE shop.slow (n INT PRIMARY KEY, slept INT)")
+    site = lose_other_site(cluster, lambda site: site.cut_off())
+    for node in site.data:
+        node.server.query("SET GLOBAL long_query_time = 77")
+    with contextlib.closing(primary.server.connect()) as session, session.cursor() as cursor:
+        cursor.execute("SET binlog_format = STATEMENT")
+        for n in range(600):
+            cursor.execute("INSERT INTO shop.slow VALUES (%d, SLEEP(0.2 * (@@GLOBAL.long_query_time = 77)))" % n)
+    since = wire.now_ns()
+    site.heal()
+    wait_for("commits are in two sites", lambda: any(rule.spans_sites for rule in rules(primary, since)), 30)
+    cluster.wait_acknowledged(wire.now_ns(), count=20)
+    assert all(node.server.query("SELECT COUNT(*) AS n FROM shop.slow")[0]["n"] < 600 for node in site.data)
+
+    def destroy(old):
+        old.site.destroy()
+        for node in site.data:
+            node.server.query("SET GLOBAL long_query_time = DEFAULT")
+
+    _old, new, _gap = fail_over(cluster, destroy)
+    assert new.server.query("SELECT COUNT(*) AS n FROM shop.slow")[0]["n"] == 600
+    assert rows.missing(new.server, cluster.writes(), cluster.sights()) == []
+
+
 @pytest.mark.parametrize("sites", ["2+2", "1+1+1"])
 def test_the_primarys_site_is_destroyed(make_cluster, kind, sites):
     """New hosts take its place afterwards. https://github.com/patroni/patroni/issues/1915"""
@@ -177,7 +205,7 @@ def test_the_primarys_site_is_cut_off_with_its_clients(cluster):
     assert cluster.writes().first_ack_after(cut) is None
     assert not [tried for node in old.site.data for tried in cluster.sights().tries[node.name] if tried.sent > cut]
     old.site.heal()
-    cluster.wait_acknowledged(wire.now_ns(), 45)  # the clients have missed the first announcements, and the next may be 30 s away
+    cluster.wait_acknowledged(wire.now_ns(), 8)  # the clients have missed the first announcements, and would keep the old holder in mind for 15 s or more
     cluster.wait_in_sync(REJOIN_S)
     assert cluster.judge() == []
 

@@ -131,6 +131,31 @@ def test_another_source_loses_nothing_that_was_received(trio):
     assert not seen["receiving"] and values(third.server) == set(range(30))
 
 
+@pytest.mark.kinds("mariadb")
+@pytest.mark.parametrize("purged", [False, True])
+def test_a_backlog_is_fetched_again_only_if_the_source_has_it(trio, purged):
+    first, _second, third = trio
+    stand_by(third, first.server, 3)
+    third.server.query("SET GLOBAL long_query_time = 77")
+    with contextlib.closing(first.server.connect()) as session, session.cursor() as cursor:
+        cursor.execute("CREATE TABLE shop.slow (n INT PRIMARY KEY, slept INT)")
+        cursor.execute("SET binlog_format = STATEMENT")
+        for n in range(25):
+            cursor.execute("INSERT INTO shop.slow VALUES (%d, SLEEP(0.2 * (@@GLOBAL.long_query_time = 77)))" % n)
+    want = first.fresh()["executed"]
+    third.wait(lambda o: o["received"] == want)
+    first.server.query("FLUSH BINARY LOGS")
+    if purged:  # a file stays until its transactions are checkpointed
+        wait_for(lambda: first.server.query("PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY") or len(first.server.query("SHOW BINARY LOGS")) == 1)
+    wait_for(lambda: third.server.query("SHOW SLAVE STATUS")[0]["Seconds_Behind_Master"] > 0)
+    third.ask("follow", timeout=20, host=first.server.host, port=first.server.port, epoch=3, counted_on=True, fetch_again=True)
+    seen = third.wait(lambda o: o["acknowledging"] and o["received"] == want)
+    assert (seen["executed"] == want) == purged
+    third.server.query("SET GLOBAL long_query_time = DEFAULT")
+    third.catch_up(first.server)
+    assert third.server.query("SELECT COUNT(*) AS n FROM shop.slow")[0]["n"] == 25
+
+
 class SlowLogin(threading.Thread):
     """A client that is long about its handshake."""
 

@@ -69,6 +69,7 @@ static void send_order(struct cluster *cluster, unsigned host, uint64_t deadline
         request.source = host_by_name(cluster, order->host);
         request.standing_by = order->standing_by;
         request.counted_on = order->counted_on;
+        request.fetch_again = order->fetch_again;
         request.unsynced = order->unsynced;
         request.may_be_torn = order->may_be_torn;
     }

@@ -21,6 +21,7 @@ struct worker_request {
     bool standing_by; /* follow */
     bool counted_on;  /* follow */
     bool unsynced;    /* follow */
+    bool fetch_again; /* follow */
     bool may_be_torn; /* follow */
     bool has_target;  /* close */
     uint64_t timeout_us;

@@ -139,7 +139,11 @@ static enum worker_outcome follow(struct cluster *cluster, unsigned host)
             worker->stage = 2; /* nothing to save, or it comes again from the new source */
             return OUTCOME_NEXT;
         }
-        start_applier(cluster, host);
+        if (worker->running.fetch_again && server->standing_by && server->connection.up &&
+            server->source == worker->running.source)
+            worker->stage = 2;
+        else
+            start_applier(cluster, host);
         server_receiver_stop(cluster, host);
         return OUTCOME_NEXT;
     case 2:

@@ -178,8 +178,8 @@ static void test_a_neighbour_waits_for_its_own_freeze(void)
     CU_ASSERT_TRUE(policy_commits_span_sites(&w.input));
 }
 
-/* To change over, it would have to stop receiving for longer than it is waited for. */
-static void test_a_long_backlog_is_applied_before_joining(void)
+/* MariaDB. C, in the other site, has received everything and applied little. It has just joined beside the neighbour B. */
+static void c_joins_with_a_backlog(void)
 {
     group_is_well(3, DB_WAITS_ONE);
     sync_is(2, 1);
@@ -187,18 +187,103 @@ static void test_a_long_backlog_is_applied_before_joining(void)
     place(A, "east", false);
     place(B, "east", false);
     place(C, "west", false);
-    w.db[C].standing_by = true;
+    w.db[C].standing_by = w.db[C].standby_account = true;
     w.db[C].acknowledging = false;
     w.db[C].executed = (char *)"0-1-2";
     w.db[C].drain_ms = 600000;
+    for (unsigned i = 0; i < 3 && !w.out.propose; i++) {
+        later(100000);
+        decide();
+    }
+    applied();
+    CU_ASSERT_PTR_NOT_NULL_FATAL(cluster_sync_find(&w.state.sync, C));
+    acknowledgers_at_a("bc");
+}
+
+static bool c_fetches_again(void)
+{
+    seen_from(C);
+    w.raft.role = RAFT_FOLLOWER;
     decide();
-    later(1000);
-    decide();
-    CU_ASSERT_FALSE(w.out.propose);
-    w.db[C].drain_ms = 10000;
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
+    return w.out.order.fetch_again;
+}
+
+static void test_a_backlog_is_dropped_only_beside_another_copy(void)
+{
+    c_joins_with_a_backlog();
+    CU_ASSERT_TRUE(c_fetches_again());
+
+    c_joins_with_a_backlog();
+    w.nodes[B - 1].heard_us = w.nodes[B - 1].reported_us = w.input.now_us - 2 * E_US;
+    CU_ASSERT_FALSE(c_fetches_again());
+
+    c_joins_with_a_backlog(); /* B came later, and may lack what C was counted on for */
+    w.state.sync.members[2] = w.state.sync.members[1];
+    w.state.sync.members[1] = (struct sync_member){C, 103};
+    CU_ASSERT_FALSE(c_fetches_again());
+
+    c_joins_with_a_backlog();
+    place(C, "east", false);
+    CU_ASSERT_FALSE(c_fetches_again());
+}
+
+/* It may have seen B a moment ago, and be dropping its relay log now. */
+static void test_a_standbys_relay_log_does_not_count(void)
+{
+    c_joins_with_a_backlog();
+    w.db[B].state = MHA__DB_STATE__DB_DOWN;
+    acknowledgers_at_a("c");
+    for (unsigned i = 0; i < 8; i++) {
+        later(100000);
+        decide();
+        CU_ASSERT_FALSE(w.out.propose);
+    }
+    w.db[C].standing_by = w.db[C].standby_account = false;
+    w.db[C].acknowledging = true;
     decide();
     applied();
-    CU_ASSERT_PTR_NOT_NULL(cluster_sync_find(&w.state.sync, C));
+    CU_ASSERT_PTR_NULL(cluster_sync_find(&w.state.sync, B));
+}
+
+/* Returns what it had received before. */
+static char *c_fetches_for_100_s(void)
+{
+    char *all;
+
+    c_joins_with_a_backlog();
+    all = w.db[C].received;
+    w.db[C].standing_by = w.db[C].standby_account = false;
+    w.db[C].acknowledging = true;
+    w.db[C].received = w.db[C].executed;
+    for (unsigned i = 0; i < 1000; i++) {
+        w.db[C].received_log++;
+        later(100000);
+        decide();
+        CU_ASSERT_FALSE(w.out.propose || w.out.order.op != DB_OP_NONE);
+    }
+    return all;
+}
+
+static void test_the_neighbour_acknowledges_until_the_backlog_is_back(void)
+{
+    char *all = c_fetches_for_100_s();
+
+    w.db[C].received = all;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_SET_ACKNOWLEDGING);
+    CU_ASSERT_STRING_EQUAL(w.out.order.node, "b");
+}
+
+static void test_no_commit_waits_for_a_backlog(void)
+{
+    c_fetches_for_100_s();
+    w.db[B].state = MHA__DB_STATE__DB_DOWN;
+    decide();
+    later(100000);
+    decide();
+    applied();
+    CU_ASSERT_EQUAL(w.state.sync.acks, 0);
 }
 
 int main(void)
@@ -210,7 +295,11 @@ int main(void)
         {"a rebuild takes a donor nearby", test_a_donor_nearby},
         {"a standby elsewhere steps in at a promotion", test_a_standby_steps_in},
         {"a neighbour waits for its own freeze", test_a_neighbour_waits_for_its_own_freeze},
-        {"a long backlog is applied before joining", test_a_long_backlog_is_applied_before_joining},
+        {"a backlog is dropped only beside another copy", test_a_backlog_is_dropped_only_beside_another_copy},
+        {"no commit waits for a backlog", test_no_commit_waits_for_a_backlog},
+        {"a standby's relay log does not count", test_a_standbys_relay_log_does_not_count},
+        {"the neighbour acknowledges until the backlog is back",
+         test_the_neighbour_acknowledges_until_the_backlog_is_back},
     };
 
     return run_policy_tests("policy: sites", tests, sizeof tests / sizeof tests[0]);

@@ -35,7 +35,7 @@ cluster A B C D X east=AB west=CD north=X write=50ms
         | 11.20 C receives from A and acknowledges
         | 11.22 B receives no more
         | 11.22 B receives from A
-        | 11.25 - sync {A C}, acks 1
+        | 11.24 - sync {A C}, acks 1
         priority B 9
         two-sites always
 +1s     off C
@@ -46,11 +46,11 @@ cluster A B C D X east=AB west=CD north=X write=50ms
         | 15.10 D receives no more
         | 15.11 D receives from A and acknowledges
         | 15.11 - A serves
-        | 15.16 - sync {A D}, acks 1
+        | 15.13 - sync {A D}, acks 1
 +1s     two-sites if-healthy
         off D
-        | 16.16 D is off
-        | 16.16 - nobody serves
+        | 16.13 D is off
+        | 16.13 - nobody serves
         expect sync A B within 2s
         | 17.29 - sync {A D B}, acks 1
         | 17.29 B receives no more
@@ -65,9 +65,9 @@ cluster A B C D X east=AB west=CD north=X write=50ms
         | 18.79 C receives from A
         | 18.85 - sync {A B C}, acks 1
         | 18.86 C receives no more
-        | 18.97 C receives from A and acknowledges
-        | 18.98 B receives no more
-        | 18.98 B receives from A
-        | 19.03 - sync {A C}, acks 1
+        | 18.87 C receives from A and acknowledges
+        | 18.90 B receives no more
+        | 18.90 B receives from A
+        | 18.93 - sync {A C}, acks 1
         two-sites always
         expect sync A C for 5s

@@ -35,7 +35,7 @@ cluster A B C D X east=AB west=CD north=X rejoin-auto write=50ms
         | 11.20 C receives from A and acknowledges
         | 11.22 B receives no more
         | 11.22 B receives from A
-        | 11.25 - sync {A C}, acks 1
+        | 11.24 - sync {A C}, acks 1
         fails C freeze
         off A
         | 13.00 A is off

@@ -35,7 +35,7 @@ cluster A B C D X east=AB west=CD north=X rejoin-auto write=50ms
         | 11.20 C receives from A and acknowledges
         | 11.22 B receives no more
         | 11.22 B receives from A
-        | 11.25 - sync {A C}, acks 1
+        | 11.24 - sync {A C}, acks 1
         two-sites always
         off A
         | 13.00 A is off
@@ -82,7 +82,7 @@ cluster A B C D X east=AB west=CD north=X rejoin-auto write=50ms
         | 18.78 C its commits wait for 1 acknowledgement
         | 18.80 A receives from C
         | 18.80 - sync {C D}, acks 1
-        | 19.05 - sync {C D A}, acks 1
+        | 19.04 - sync {C D A}, acks 1
         | 19.06 A receives no more
         | 19.07 A receives from C and acknowledges
         | 19.08 D receives no more

@@ -35,7 +35,7 @@ cluster A B C D X mariadb east=AB west=CD north=X rejoin-auto write=50ms
         | 11.20 C receives from A and acknowledges
         | 11.22 B receives no more
         | 11.22 B receives from A
-        | 11.25 - sync {A C}, acks 1
+        | 11.24 - sync {A C}, acks 1
         two-sites always
         mark
         switchover to B
@@ -76,55 +76,55 @@ cluster A B C D X mariadb east=AB west=CD north=X rejoin-auto write=50ms
         | 15.20 C receives no more
         | 15.21 A receives no more
         | 15.22 D leads term 3
-        | 15.27 - primary D, epoch 3 (switchover)
-        | 15.27 - sync {D B}, acks 1
-        | 15.27 D has the record of epoch 3 written
-        | 15.27 D its commits wait for 1 acknowledgement
+        | 15.26 - primary D, epoch 3 (switchover)
+        | 15.26 - sync {D B}, acks 1
+        | 15.26 D has the record of epoch 3 written
+        | 15.26 D its commits wait for 1 acknowledgement
         | 15.27 C receives from D
-        | 15.28 B its commits wait for 0 acknowledgements
+        | 15.27 B its commits wait for 0 acknowledgements
         | 15.29 B receives from D and acknowledges
         | 15.29 A receives from D
         | 15.29 - request: done
         | 15.29 - the record of epoch 3 is committed
         | 15.31 D opens
-        | 15.32 D has the address
-        | 15.32 - D serves
+        | 15.31 D has the address
+        | 15.31 - D serves
 +3s     expect gap 700ms
         two-sites if-healthy
         mark
         off C D
-        | 18.32 C is off
-        | 18.32 D is off
-        | 18.32 - nobody serves
+        | 18.31 C is off
+        | 18.31 D is off
+        | 18.31 - nobody serves
         expect serves any within 1500ms
-        | 19.31 B receives no more
-        | 19.31 A receives no more
-        | 19.33 B leads term 4
+        | 19.30 B receives no more
+        | 19.30 A receives no more
+        | 19.32 B leads term 4
         | 19.37 - primary B, epoch 4 (failover)
         | 19.37 - sync {B}, acks 0
         | 19.37 B has the record of epoch 4 written
         | 19.37 A receives from B
-        | 19.40 - the record of epoch 4 is committed
-        | 19.40 B opens
+        | 19.39 - the record of epoch 4 is committed
+        | 19.39 B opens
         | 19.40 A receives no more
         | 19.40 A receives from B and acknowledges
         | 19.40 B has the address
         | 19.40 - B serves
         expect sync A B within 2s
-        | 19.43 B its commits wait for 1 acknowledgement
-        | 19.46 - sync {B A}, acks 1
+        | 19.42 B its commits wait for 1 acknowledgement
+        | 19.45 - sync {B A}, acks 1
         on C D
-        | 19.46 C is on
-        | 19.46 D is on
+        | 19.45 C is on
+        | 19.45 D is on
 +15s    two-sites always
         | 19.96 C server starts in place
         | 19.96 D server starts to follow
-        | 19.97 C receives from B
-        | 19.98 D receives from B
-        | 20.01 - sync {B A C}, acks 1
-        | 20.02 C receives no more
-        | 20.03 C receives from B and acknowledges
+        | 19.97 D receives from B
+        | 19.99 C receives from B
+        | 20.00 - sync {B A D}, acks 1
+        | 20.02 D receives no more
+        | 20.03 D receives from B and acknowledges
         | 20.04 A receives no more
-        | 20.05 A receives from B
-        | 20.09 - sync {B C}, acks 1
+        | 20.04 A receives from B
+        | 20.07 - sync {B D}, acks 1
         expect serves any for 3s
