@@ -287,12 +287,12 @@ static enum error_code find_non_member(const struct raft_group *group, const cha
     return ERR_OK;
 }
 
-/* Not lost: who calls itself so as well came by mistake. */
+/* Not lost: who calls itself so as well came by mistake. The connection of a host that has lost power lingers. */
 static bool is_member_connected(const struct raft_group *group, const struct group_membership_member *member)
 {
     const struct peer *peer = peers_by_id((struct raft_group *)group, member->id);
 
-    return peer && peers_connected(peer);
+    return peer && peers_connected(peer) && clock_now_us() - peer->heard_us <= group->election_us;
 }
 
 static enum error_code make_change(const struct raft_group *group, enum group_change change, const char *name,
