@@ -13,6 +13,7 @@ import pytest
 from bed import wire
 from bed.host import wait_for
 from bed.server import APP_USER
+from bed.sites import LAYOUTS
 from routed import RoutedCluster
 
 pytestmark = pytest.mark.full
@@ -90,6 +91,24 @@ def test_the_route_follows_the_primary(make_routed):
     assert not cluster.harm()
     announcers = re.findall(r"(db\d)\.ipv\d > added ", cluster.router.log("bird"))
     assert announcers == [old.name, new.name] * 2, "one route for each primary: renewing a lease must not move it"
+
+
+def test_the_route_follows_to_another_site(make_routed):
+    cluster = make_routed(**LAYOUTS["2+2"], delay_ms=0)
+    cluster.wait_sites_known()
+    cluster.wait_in_sync()
+    old = cluster.primary()
+    with long_query(cluster):
+        since = wire.now_ns()
+        for node in old.site.nodes:
+            cluster.cut(node)
+        new = served_again(cluster, "site cut off", since, old)
+    assert new.site is not old.site
+    cluster.uncut()
+    cluster.wait_sessions()
+    cluster.wait_in_sync(180)
+    assert cluster.routes() == {(cluster.vip, new.name)}
+    assert not cluster.harm()
 
 
 def greets(cluster, address):

@@ -19,5 +19,5 @@ def cluster_of(run, make_cluster, monkeypatch):
         run.packages = packages(release)
         monkeypatch.setattr(server, "SAMPLES", run.packages.samples)
         # an old program's trace is not held against today's code
-        return make_cluster(kind=kind, trace=False, **FORMS[form], **options)
+        return make_cluster(kind=kind, trace=False, **{**FORMS[form], **options})
     return make

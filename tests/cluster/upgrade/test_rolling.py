@@ -6,8 +6,10 @@ import pytest
 
 from bed import rows
 from bed.host import wait_for
-from releases import (ORDERS, RELEASES, RELEASES_AND_KINDS, TODAY, Running, by_role, calm, database_dies, felt_ms, hand_over, packages, runs,
-                      wait_level, worker_dies)
+from bed.sites import LAYOUTS
+from releases import (ORDERS, RELEASES, RELEASES_AND_KINDS, TODAY, Running, by_role, calm, database_dies, felt_ms, hand_over, kinds, packages,
+                      runs, wait_level, worker_dies)
+from steps import fail_over, kill_database, rewrite
 
 QUICK = [("mariadb", "2", ("replica", "arbiter", "primary"))]
 CASES = [pytest.param(release, kind, form, order, id="%s-%s-%s-%s" % (release, kind, form, "-".join(order)),
@@ -82,3 +84,31 @@ def test_the_prediction_is_in_doubt_while_the_primary_is_of_0_2_0(cluster_of):
     Running(cluster).restart(replica)
     doubt = "the agent of %s is too old to report large transactions" % primary.name
     wait_for("the status says so", lambda: cluster.status(replica)["takeover_doubt"] == doubt, 20)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", kinds(RELEASES[-1]))
+def test_each_host_gets_its_site_as_it_is_upgraded(cluster_of, kind):
+    """Nothing is promised while one member is old. Afterwards the primary's site can be lost for good."""
+    def upgrade(node):
+        node.host.install(TODAY)
+        rewrite(node, 'cluster = "shop";', 'cluster = "shop"; ' + node.site.settings(), "etc/arbiter.conf" if node.arbiter else "etc/agent.conf")
+        if node is cluster.primary():
+            hand_over(cluster)
+        running.restart(node)
+
+    cluster = cluster_of(RELEASES[-1], kind, **LAYOUTS["2+2"], sites_told=False)
+    cluster.begin()
+    running = Running(cluster)
+    for node in cluster.data:
+        upgrade(node)
+    fail_over(cluster, kill_database)
+    cluster.wait_in_sync(120)
+    assert "two sites" not in cluster.mhactl("status", node=cluster.primary()).stdout
+    upgrade(cluster.arbiter)
+    cluster.sites_told = True
+    cluster.wait_sites_known()
+    cluster.wait_in_sync(60)
+    assert "two sites" in cluster.mhactl("status", node=cluster.primary()).stdout
+    _old, new, _gap = fail_over(cluster, lambda old: old.site.destroy())
+    assert rows.missing(new.server, cluster.writes(), cluster.sights()) == []
