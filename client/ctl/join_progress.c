@@ -1,6 +1,8 @@
 /* How far a host that joins has come, by the status of its own agent or arbiter. Pure. */
 #include "client/ctl/ctl.h"
 #include "common/status/galera.h"
+#include "common/status/node_site.h"
+#include "common/status/priority.h"
 
 #define GALERA_STARTS_TRIED 2
 
@@ -24,7 +26,9 @@ static bool is_settled_standby(const Mha__StatusReply *status, const Mha__NodeSt
     for (size_t i = 0; i < status->n_nodes; i++)
         if (status->nodes[i]->in_sync && status->nodes[i] != status_primary(status))
             needed = false;
-    return !needed && node->voter && node->database && node->database->standing_by;
+    return !needed && node->voter &&
+           (node_stands_by(status, node) ||
+            (node_priority(status, node) == PRIORITY_NEVER && node_follows(node)));
 }
 
 static enum join_progress galera_progress(const Mha__StatusReply *status, const Mha__NodeStatus *node,
@@ -108,8 +112,7 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
                                                 : "is a standby");
         return JOIN_DONE;
     }
-    /* Not as it did before it came: by its agent's word. */
-    if (gets_no_vote && db && db->source_epoch && db->receiving && db->applying) {
+    if (gets_no_vote && node_follows(node)) {
         snprintf(text, size, "%s is a member, and its server is replicating", status->self);
         return JOIN_DONE;
     }

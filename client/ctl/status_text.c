@@ -128,7 +128,7 @@ static void show_standing_by(struct table *facts, const Mha__StatusReply *status
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
-        if (node->database && node->database->standing_by && !node->in_sync && !node_is_far(status, node))
+        if (node_stands_by(status, node) && !node_is_far(status, node))
             text_append(names, sizeof names, "%s%s", names[0] ? ", " : "", node->name);
     }
     if (names[0] == '\0')
@@ -433,9 +433,8 @@ static void show_node(struct table *nodes, const Mha__StatusReply *status, const
     const char *position = "";
     char shown[POSITION_WIDTH];
     unsigned column = 4;
-    bool synced =
-        !is_data(node) || !databases_known || node->in_sync || node_is_far(status, node) ||
-        (status->verdict && status->verdict->in_two_sites && node->database && node->database->standing_by);
+    bool synced = !is_data(node) || !databases_known || node->in_sync || node_is_far(status, node) ||
+                  (status->verdict && status->verdict->in_two_sites && node_stands_by(status, node));
 
     if (node->database)
         position = node->database->received[0] ? node->database->received : node->database->executed;

@@ -33,4 +33,25 @@ static inline bool node_is_far(const Mha__StatusReply *status, const Mha__NodeSt
     return node != primary && site_is_far(&its, &primarys);
 }
 
+/* It replicates because its agent has told it to, and not just as it did before it joined. */
+static inline bool node_follows(const Mha__NodeStatus *node)
+{
+    const Mha__DbObservation *db = node->database;
+
+    return db && db->source_epoch && db->receiving && db->applying;
+}
+
+/* It replicates, and is meant to stay outside the sync set. On PostgreSQL only its site tells that. */
+static inline bool node_stands_by(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    const Mha__NodeStatus *primary = status_primary(status);
+    const Mha__DbObservation *db = node->database;
+    struct site its = node_site(status, node), primarys = primary ? node_site(status, primary) : its;
+
+    if (!db || node->in_sync)
+        return false;
+    return db->standing_by || (status->verdict && status->verdict->in_two_sites && node_follows(node) &&
+                               !site_is_apart(&its, &primarys));
+}
+
 #endif

@@ -52,6 +52,32 @@ static void only_replica_that_stands_by(void)
     says(JOIN_DONE, "is a standby");
 }
 
+/* PostgreSQL has no standby account. */
+static void outside_the_sync_set_on_postgresql(void)
+{
+    Mha__Verdict verdict = MHA__VERDICT__INIT;
+
+    ask_at(1, 3, 3);
+    it.status.verdict = &verdict;
+    it.node[1].in_sync = false;
+    it.database[1].source_epoch = 7;
+    it.node[2].kind = MHA__MEMBER_KIND__MEMBER_DATA;
+    it.node[2].in_sync = true;
+    says(JOIN_GOES_ON, "db2: ");
+    verdict.in_two_sites = true;
+    says(JOIN_DONE, "is a standby");
+
+    Mha__Priority never = MHA__PRIORITY__INIT, *priorities[] = {&never};
+    never.name = it.node[1].name;
+    it.state.priorities = priorities;
+    it.state.n_priorities = 1;
+    verdict.in_two_sites = false;
+    says(JOIN_DONE, "is a standby");
+    verdict.in_two_sites = true;
+    it.database[1].receiving = false;
+    says(JOIN_GOES_ON, "db2: ");
+}
+
 static void database_host_as_the_third(void)
 {
     ask_at(1, 3, 1);
@@ -95,6 +121,8 @@ int main(void)
     CU_initialize_registry();
     suite = CU_add_suite("join", NULL, NULL);
     CU_add_test(suite, "the only replica, which stands by", only_replica_that_stands_by);
+    CU_add_test(suite, "the primary's neighbour, or a node that is never promoted",
+                outside_the_sync_set_on_postgresql);
     CU_add_test(suite, "second database host", second_database_host);
     CU_add_test(suite, "database host as the third", database_host_as_the_third);
     CU_add_test(suite, "empty server without the logs", empty_server_without_the_logs);
