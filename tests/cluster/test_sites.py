@@ -205,7 +205,7 @@ def test_the_primarys_site_is_cut_off_with_its_clients(cluster):
     assert cluster.writes().first_ack_after(cut) is None
     assert not [tried for node in old.site.data for tried in cluster.sights().tries[node.name] if tried.sent > cut]
     old.site.heal()
-    cluster.wait_acknowledged(wire.now_ns(), 8)  # the clients have missed the first announcements, and would keep the old holder in mind for 15 s or more
+    cluster.wait_acknowledged(wire.now_ns(), 8)  # the clients have missed the first announcements, and their ARP entries last for 15 s or more
     cluster.wait_in_sync(REJOIN_S)
     assert cluster.judge() == []
 
