@@ -171,10 +171,9 @@ struct policy_ailing {
 
 struct policy_member {
     uint64_t id;
-    uint64_t joined_us; /* it came in under this leader: it may have to change over yet; 0: no */
-    uint64_t free_us;   /* then, or once it had applied the backlog that kept it from changing over */
-    uint64_t
-        behind_since_us; /* it has not been seen near since this leader knows it as a member; 0: it has */
+    uint64_t joined_us;        /* it came in under this leader: it may have to change over yet; 0: no */
+    uint64_t free_us;          /* then, or once it had applied the backlog that kept it from changing over */
+    uint64_t behind_since_us;  /* this leader has not yet seen it near as a member; 0: it has */
     uint64_t trouble_since_us; /* 0: none */
     uint64_t due_us;           /* in trouble until then, it is to be dropped */
     const char *trouble;       /* static text */

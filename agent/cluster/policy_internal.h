@@ -12,7 +12,8 @@
 /* A node that has just joined stands by until the primary's server lets it acknowledge, then reconnects with
  * its own account. */
 #define POLICY_CHANGE_OVER_US 2000000u
-/* MariaDB applies its backlog before that, unless it fetches it again (follow.c). It has so long, while no commit waits for it. */
+/* MariaDB applies its backlog before that, unless it fetches it again (follow.c). It has so long, while no
+ * commit waits for it. */
 #define POLICY_BACKLOG_US 60000000u
 
 /* How often a primary that waits for no replica reports how far it has written. */
