@@ -97,9 +97,9 @@ def test_the_other_site_is_lost_and_comes_back(cluster):
     assert cluster.judge() == []
 
 
-def test_a_site_with_a_backlog_acknowledges(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_site_with_a_backlog_acknowledges(cluster):
     """MariaDB cannot change its replication account and keep its relay log. The other site needs two minutes for what it missed."""
-    cluster = make_cluster(kind="mariadb", **LAYOUTS["2+2"])
     primary = begin(cluster)
     primary.server.query("CREATE TABLE shop.slow (n INT PRIMARY KEY, slept INT)")
     site = lose_other_site(cluster, lambda site: site.cut_off())
