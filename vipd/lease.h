@@ -98,7 +98,7 @@ enum lease_verdict lease_grant(struct vip_lease *lease, uint64_t now_us, uint64_
 /* LEASE_ACCEPTED or LEASE_EPOCH_TOO_LOW. */
 enum lease_verdict lease_release(struct vip_lease *lease, uint64_t epoch);
 /* How many members the agent hears. One more means that a part of the network may be back, whose clients have missed the
- * announcements and still send to the last holder: the burst begins anew. */
+ * announcements and still send to the last holder, so the burst is repeated. */
 void lease_set_members_heard(struct vip_lease *lease, uint64_t now_us, uint64_t count);
 /* The program ends: no lease any more. */
 void lease_end(struct vip_lease *lease);

@@ -146,13 +146,12 @@ static bool applies_backlog(const struct policy_input *input, const struct polic
            db->standby_account && db->receiver_stopped && db->applying && !db->drained;
 }
 
-static bool holds_the_mark(const struct policy_tracker *tracker, const struct policy_input *input,
-                           const struct sync_member *member)
+/* `text`: a position, or NULL. */
+static bool reaches_the_mark(const struct policy_tracker *tracker, const char *text)
 {
-    const char *held = policy_member_holds(input, member);
     struct position position;
 
-    return tracker->near_mark_us && held && position_parse(held, &position) &&
+    return tracker->near_mark_us && text && position_parse(text, &position) &&
            position_contains(&position, &tracker->near_mark);
 }
 
@@ -167,7 +166,7 @@ static void track_member(struct policy_tracker *tracker, const struct policy_inp
         at_once = true;
     }
     member->trouble = trouble;
-    if (!trouble && holds_the_mark(tracker, input, who))
+    if (!trouble && reaches_the_mark(tracker, policy_member_holds(input, who)))
         member->behind_since_us = 0;
     if (!trouble)
         member->trouble_since_us = 0;
@@ -230,7 +229,6 @@ static void track_near(struct policy_tracker *tracker, const struct policy_input
         const struct policy_node *node = &input->nodes[i];
         struct policy_near *near = &tracker->near[tracker->near_count];
         const Mha__DbObservation *db;
-        struct position position;
         if ((all_acks && cluster_sync_find(&input->state->sync, node->id)) ||
             !(db = policy_eligible_replica(input, node)))
             continue;
@@ -239,9 +237,9 @@ static void track_near(struct policy_tracker *tracker, const struct policy_input
             if (before[j].id == node->id)
                 *near = before[j];
         if (tracker->near_mark_us && input->now_us - tracker->near_mark_us <= POLICY_NEAR_US) {
-            if (position_parse(db->received, &position) && position_contains(&position, &tracker->near_mark))
+            if (reaches_the_mark(tracker, db->received))
                 near->near_us = input->now_us;
-            if (position_parse(db->executed, &position) && position_contains(&position, &tracker->near_mark))
+            if (reaches_the_mark(tracker, db->executed))
                 near->applied_us = input->now_us;
         }
         tracker->near_count++;
