@@ -13,6 +13,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/digest.h"
+#include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/note.h"
@@ -336,17 +337,19 @@ static void write_settings_note(const struct pod *pod, bool primary)
                                         [CATALOGUE_POSTGRESQL] = POD_SERVER_DATA "/postgresql.auto.conf"};
     const char *file = pod->self.arbiter ? NULL : files[engine_of(pod->self.spec)->catalogue];
     json_auto_t *persisted = NULL;
-    char overrides[65536];
-    struct text note = {0};
+    struct text overrides = {0}, note = {0};
 
     if (!file)
         return;
-    note_read(file, overrides, sizeof overrides);
-    persisted = json_loads(overrides, 0, NULL); /* only MySQL's is JSON */
-    configure_kept_limits(&pod->self, overrides, primary, &note);
-    if (!note.size)
-        configure_hidden_setting(&pod->self, overrides, persisted, &note);
+    if (file_read(file, &overrides, NULL) == ERR_OK) {
+        if (file == files[CATALOGUE_MYSQL])
+            persisted = json_loads(overrides.data, 0, NULL);
+        configure_kept_limits(&pod->self, overrides.data, primary, &note);
+        if (!note.size)
+            configure_hidden_setting(&pod->self, overrides.data, persisted, &note);
+    }
     kube_note_write(KUBE_NOTE_SETTINGS, note.data ?: "");
+    text_free(&overrides);
     text_free(&note);
 }
 
