@@ -84,7 +84,7 @@ SLICES = {
 
 # Targets that COVERAGE=1 leaves as they are: they judge what is shipped, break the code on purpose, or have a build of their own.
 NOT_COVERED = ("check-lint packages-check packages-upgrades packages-platforms client-libraries arm64 image-platforms other-libraries "
-               "sim soak mutants fuzz-check fuzz-planted spin coverage-check").split()
+               "dist-check sim soak mutants fuzz-check fuzz-planted spin coverage-check").split()
 
 
 def is_covered(name, arguments):
