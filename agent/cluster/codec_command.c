@@ -176,6 +176,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         break;
     case COMMAND_GALERA:
         message_set_body(&message.base, &galera_record_to_message(&command->galera, &galera)->base);
+        galera.record.forced = command->galera.forced && level >= LEVEL_DOUBT;
         break;
     case COMMAND_DOUBT:
         doubt_to_message(&command->doubt, &doubt);

@@ -22,6 +22,7 @@ Mha__GaleraRecord *galera_record_to_message(const struct galera_record *record,
     message->keeper = record->keeper;
     message->epoch = record->epoch;
     message->bootstrap_term = record->bootstrap_term;
+    message->forced = record->forced;
     message->abandoned_uuid = (char *)record->abandoned_uuid;
     message->n_forks = record->fork_count;
     message->forks = out->pointers;
@@ -49,6 +50,7 @@ bool galera_record_from_message(const Mha__GaleraRecord *message, struct galera_
     out->keeper = message->keeper;
     out->epoch = message->epoch;
     out->bootstrap_term = message->bootstrap_term;
+    out->forced = message->forced;
     for (size_t i = 0; i < message->n_members; i++)
         out->members[out->member_count++] = message->members[i];
     for (size_t i = 0; i < message->n_forks; i++) {
@@ -70,6 +72,7 @@ void galera_record_opened(struct galera_record *record, uint64_t node, uint64_t 
     record->version++;
     record->keeper = node;
     record->epoch = epoch;
+    record->forced = false;
 }
 
 void galera_record_restored(struct galera_record *record, uint64_t node, uint64_t epoch)

@@ -33,6 +33,7 @@ struct galera_record {
     uint64_t epoch;  /* the last that was opened */
     uint64_t
         bootstrap_term; /* the keeper may bootstrap while it leads this term; 0: no bootstrap is under way */
+    bool forced;        /* an operator has forced a bootstrap, and no epoch has been opened since */
     unsigned fork_count;
     struct galera_fork forks[GALERA_NODES_MAX];
     char abandoned_uuid[GALERA_UUID_BYTES]; /* the history that the last restore replaced */

@@ -35,7 +35,7 @@ void policy_promotion_reason(const struct policy_input *input, struct cluster_co
     const Mha__DbObservation *db = old ? policy_fresh_db(input, old) : NULL;
     const char *what, *detail = db ? db->trouble : "";
 
-    if (state->force.id && state->force.node == input->self->id) {
+    if ((state->force.id && state->force.node == input->self->id) || state->galera.forced) {
         command->change = MHA__CHANGE_KIND__CHANGE_FORCED;
         what = "an operator forced it and accepted the loss of data";
     } else if (state->switchover.id && state->switchover.to == input->self->id &&

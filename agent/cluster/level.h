@@ -25,7 +25,7 @@
 #define LEVEL_HISTORY 3u          /* when a change of primary was, who asked for it, how long nobody served */
 #define LEVEL_SETTINGS 4u         /* settings that are changed while the cluster runs (dynamic.h) */
 #define LEVEL_OPERATIONS 5u /* priorities, the reason for maintenance, the virtual IP, restores, Galera */
-#define LEVEL_DOUBT 6u      /* doubts about a copy of the data (doubt.h); sites */
+#define LEVEL_DOUBT 6u      /* doubts about a copy of the data (doubt.h); sites; a forced bootstrap */
 
 /* What this program understands. The tests build one from the future. */
 #ifndef LEVEL_NEWEST

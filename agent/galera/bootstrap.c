@@ -49,7 +49,8 @@ static void propose_bootstrap(const struct policy_input *input, struct policy_ou
                                    .members = {input->self->id},
                                    .keeper = input->self->id,
                                    .epoch = forced ? 0 : before->epoch,
-                                   .bootstrap_term = input->raft->term};
+                                   .bootstrap_term = input->raft->term,
+                                   .forced = forced || before->forced};
 
     memcpy(record.abandoned_uuid, before->abandoned_uuid, sizeof record.abandoned_uuid);
     if (shared && (before->uuid[0] || !before->version)) {

@@ -403,6 +403,9 @@ static void check_level(struct cluster *cluster, const struct cluster_command *c
         world_violate(cluster->world, "I10: a restore under feature level %u", state->level);
     if ((command->kind == COMMAND_DOUBT || command->kind == COMMAND_TRUST) && state->level < LEVEL_DOUBT)
         world_violate(cluster->world, "I10: a doubt under feature level %u", state->level);
+    if (command->kind == COMMAND_GALERA && command->galera.forced && state->level < LEVEL_DOUBT)
+        world_violate(cluster->world, "I10: a bootstrap is marked as forced under feature level %u",
+                      state->level);
     if (command->kind == COMMAND_PLACEMENT && state->level < LEVEL_DOUBT)
         world_violate(cluster->world, "I10: a site under feature level %u", state->level);
     if (command->kind == COMMAND_SETTINGS && state->level < LEVEL_SETTINGS)

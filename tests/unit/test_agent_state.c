@@ -54,6 +54,7 @@ static void random_command(const struct cluster_state *state, struct cluster_com
                                              .keeper = a,
                                              .epoch = 4,
                                              .bootstrap_term = 5,
+                                             .forced = a == 2,
                                              .fork_count = 1,
                                              .forks = {{"db3", 6, true}},
                                              .abandoned_uuid = "old"};

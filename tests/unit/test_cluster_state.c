@@ -332,6 +332,19 @@ static void test_codec_round_trip(void)
     mha__cluster_state__free_unpacked(message, NULL);
 }
 
+static void test_forced_bootstrap_waits_for_its_level(void)
+{
+    const struct cluster_command command = {.kind = COMMAND_GALERA, .galera = {.version = 1, .forced = true}};
+    struct cluster_command back;
+    uint8_t bytes[CLUSTER_COMMAND_BYTES_MAX];
+
+    for (unsigned level = LEVEL_OPERATIONS; level <= LEVEL_DOUBT; level++) {
+        CU_ASSERT_FATAL(
+            cluster_command_unpack(bytes, cluster_command_pack(&command, level, bytes, sizeof bytes), &back));
+        CU_ASSERT_EQUAL(back.galera.forced, level == LEVEL_DOUBT);
+    }
+}
+
 int main(void)
 {
     CU_initialize_registry();
@@ -340,6 +353,8 @@ int main(void)
     CU_add_test(suite, "the sync set changes one step at a time", test_sync_steps);
     CU_add_test(suite, "so it does with several members", test_sync_steps_of_several);
     CU_add_test(suite, "requests begin and end", test_requests);
+    CU_add_test(suite, "a bootstrap is marked as forced only from its level on",
+                test_forced_bootstrap_waits_for_its_level);
     CU_add_test(suite, "the history is bounded", test_history_is_bounded);
     CU_add_test(suite, "who is rebuilt or drained", test_asides);
     CU_add_test(suite, "the first primary is chosen", test_first_start_is_chosen);

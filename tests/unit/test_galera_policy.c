@@ -366,6 +366,35 @@ static void test_force_ends_rebuilds(void)
     CU_ASSERT(proposes(A, COMMAND_GALERA));
 }
 
+static void test_force_outlasts_its_request(void)
+{
+    all_stopped("abc");
+    w.state.primary.node = RECORD.keeper = B;
+    servers[B].seqno++;
+    CU_ASSERT_FATAL(may_force(A, true));
+    applied();
+    commits(A, COMMAND_GALERA);
+    servers[A].phase = MHA__GALERA_PHASE__GALERA_STOPPED;
+    turn_of(A);
+    later(5 * w.input.settings.election_us);
+    commits(A, COMMAND_FORCE_END);
+    CU_ASSERT(strstr(w.state.last_request_outcome, "failed: a stays chosen") != NULL);
+
+    waits_at(A, OURS, SEQNO);
+    RECORD.bootstrap_term--; /* it returns in a later term */
+    commits(A, COMMAND_GALERA);
+    is_synced(A, "a");
+    saw_view(A, ++servers[A].seqno, "a");
+    commits(A, COMMAND_GALERA);
+    commits(A, COMMAND_PROMOTE);
+    CU_ASSERT_EQUAL(w.out.command.change, MHA__CHANGE_KIND__CHANGE_FORCED);
+    w.db[A].written_epoch = TERM;
+    w.db[A].written_epoch_position = (char *)"1-1-20";
+    commits(A, COMMAND_OPENED);
+    policy_promotion_reason(&w.input, &w.out.command);
+    CU_ASSERT_EQUAL(w.out.command.change, MHA__CHANGE_KIND__CHANGE_RESTART);
+}
+
 /* ---- forks ---- */
 
 static void test_forks_stay(void)
@@ -1114,6 +1143,8 @@ int main(void)
         {"a bootstrap stays with its node, unless that keeps failing", test_bootstrap_stays},
         {"a forced bootstrap needs a fence, and no Primary component", test_force},
         {"a forced bootstrap ends all rebuilds first", test_force_ends_rebuilds},
+        {"a forced bootstrap that outlasts its request is recorded as forced",
+         test_force_outlasts_its_request},
         {"a fork outlives later bootstraps", test_forks_stay},
         {"a component of forked nodes does not count, and is stopped", test_forked_component},
         {"a component that was bootstrapped by hand from old data gets no writer", test_old_component},
