@@ -35,9 +35,12 @@ void policy_promotion_reason(const struct policy_input *input, struct cluster_co
     const Mha__DbObservation *db = old ? policy_fresh_db(input, old) : NULL;
     const char *what, *detail = db ? db->trouble : "";
 
-    if ((state->force.id && state->force.node == input->self->id) || state->galera.forced) {
+    if (state->force.id && state->force.node == input->self->id) {
         command->change = MHA__CHANGE_KIND__CHANGE_FORCED;
         what = "an operator forced it and accepted the loss of data";
+    } else if (state->galera.forced) {
+        command->change = MHA__CHANGE_KIND__CHANGE_FORCED;
+        what = "this follows a bootstrap that an operator forced, accepting the loss of data";
     } else if (state->switchover.id && state->switchover.to == input->self->id &&
                state->primary.node != input->self->id && loses_nothing(input, db)) {
         command->change = MHA__CHANGE_KIND__CHANGE_SWITCHOVER;

@@ -52,8 +52,7 @@ bool galera_end_force(struct policy_tracker *tracker, const struct policy_input 
     /* A bootstrap that is recorded cannot be taken back: the node's server may have begun with it. */
     if (input->state->galera.forced && input->state->galera.keeper == force->node)
         snprintf(output->command.text, sizeof output->command.text,
-                 "failed: %s stays chosen unless you force another node, but %s",
-                 policy_node_name(input, force->node), why);
+                 "failed: %s may yet become the primary, but %s", policy_node_name(input, force->node), why);
     else
         snprintf(output->command.text, sizeof output->command.text, "failed: %s", why);
     return true;

@@ -378,7 +378,7 @@ static void test_force_outlasts_its_request(void)
     turn_of(A);
     later(5 * w.input.settings.election_us);
     commits(A, COMMAND_FORCE_END);
-    CU_ASSERT(strstr(w.state.last_request_outcome, "failed: a stays chosen") != NULL);
+    CU_ASSERT(strstr(w.state.last_request_outcome, "failed: a may yet become the primary") != NULL);
 
     waits_at(A, OURS, SEQNO);
     RECORD.bootstrap_term--; /* it returns in a later term */
