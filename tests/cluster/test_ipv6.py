@@ -183,7 +183,7 @@ def test_both_families_and_servers_that_listen_on_one(make_cluster, kind):
     cluster.wait_in_sync(60)
     assert cluster.judge() == []
     if kind != "mysql":
-        wait_finding(cluster, primary, replica.name, name, ["does not listen at " + cluster.vip], fatal=False)
+        wait_finding(cluster, primary, replica.name, name, ["does not listen at " + cluster.vip])
     else:
         assert [f for f in check(cluster, primary) if f["subject"] == name] == []
     assert accepts(replica.host.address6) and accepts(replica.host.address4) == (kind == "mysql")

@@ -13,7 +13,8 @@ pytestmark = pytest.mark.full
 def new_findings(cluster, asked, before, expected):
     wait_for("%s are found" % sorted(expected), lambda: expected <= set(look(cluster, asked)), 60, 0.5)
     found = {key: finding for key, finding in look(cluster, asked).items() if key not in before}
-    assert set(found) == expected and not any(finding["fatal"] for finding in found.values())
+    assert set(found) == expected
+    assert {key for key in found if found[key]["fatal"]} == {key for key in expected if key[2] in ("bind_address", "listen_addresses")}
     return found
 
 
