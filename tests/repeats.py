@@ -68,6 +68,7 @@ RULES = {
         "cluster/scenarios/test_replaced.py": "wiped_agent_is_replaced",
         "cluster/scenarios/test_switchover.py": "to_one_that_lags pause stop_in_order",
         "cluster/scenarios/test_votes.py": "storm_of_deaths",
+        "cluster/test_backlog.py": "a_transaction_of_narrow_rows a_transaction_is_predicted",
         "cluster/test_sites.py": "the_primarys_site_is_destroyed",
         "kube/test_failover.py": "a_pool_is_not_left",
         "machines/test_no_vip.py": "runbooks_across_subnets",

@@ -178,6 +178,10 @@ GALERA_SLICES = {
 # These measure the programs as they are packaged, so their slice never collects coverage.
 MEMORY = ("cluster/test_gate_memory.py", "db/test_observe.py::test_memory_and_time_at_rest")
 
+# These load the processors and then judge a time, so their slice runs one test after the other.
+QUIET = ("cluster/test_busy.py", "cluster/test_backlog.py::test_a_transaction_*_predicted", "cluster/test_backlog.py::test_it_is_counted_down",
+         "cluster/test_backlog.py::test_a_replica_that_missed_the_rows", "cluster/test_backlog.py::test_the_status_waits_longer")
+
 # The series that the slices run: the usual one of each server, then those that make's SERIES= puts in its place. docs/limits.md has the same.
 SERIES = {"mariadb": ("10.11", "11.8"), "mysql": ("9.7", "8.0", "8.4"), "postgresql": ("15", "18")}
 
@@ -244,6 +248,8 @@ def slice_of(test):
         return "postgresql-18-server"
     if begins(test, MEMORY):
         return "memory"
+    if begins(test, QUIET):
+        return "quiet"
     for folder, name in (("db", "db"), ("rebuild", "rebuild"), ("vip", "tools"), ("cluster/upgrade", "upgrades")):
         if test.startswith("tests/%s/" % folder):
             return name
