@@ -58,7 +58,7 @@ def test_a_failover_on_ipv6_alone(make_cluster):
 def test_kill_cut_switchover_and_rebuild(make_cluster, kind):
     cluster = make_cluster(network="ipv6", kind=kind)
     cluster.begin()
-    clients = ordinary.Clients(cluster, ordinary.speaking_to(kind, ("c", "libpq")))
+    clients = ordinary.Clients(cluster, ordinary.speaking_to(kind, ("c", "libpq")), short=0)  # one that is just connecting may be on no list
     old, new, _gap = fail_over(cluster, kill_database)
     rejoin(cluster, old)
 
@@ -67,7 +67,7 @@ def test_kill_cut_switchover_and_rebuild(make_cluster, kind):
     served = wire.now_ns()
     clients.wait_served(served)
     assert all(client.heard for client in clients.waiters().values()), "a client still waits for the dead host"
-    assert all(client.written_after(served) for client in clients.writers().values())
+    assert {number: client.errors[-3:] for number, client in clients.writers().items() if not client.written_after(served)} == {}
     clients.end()
     old.host.uncut()
     cluster.wait_in_sync(120)
