@@ -17,6 +17,7 @@ mysql) suite=sid packages="mysql-server-core=$mysql mysql-client-core=$mysql lib
 mariadb) suite=trixie packages="mariadb-server-core mariadb-server mariadb-client-core mariadb-client mariadb-backup galera-4 galera-arbitrator-4" ;;
 *) echo "fetch.sh: mysql or mariadb, not \"$1\"" >&2; exit 2 ;;
 esac
+command -v patchelf >/dev/null || { echo "fetch.sh: patchelf is missing; run: sudo make test-deps" >&2; exit 1; }
 kind=$1
 final=$(realpath -m "$2")
 arch=$(dpkg-architecture -qDEB_HOST_MULTIARCH)
