@@ -97,6 +97,8 @@ def on_series(kind, series):
     again = {"server": on_hosts("--server=" + kind, "db", "rebuild"),
              **{"scenarios-" + form: on_hosts("--slice=%s-%s" % (kind, form), "cluster") for form in "23"},
              "backups": {"s3": "seaweedfs", **on_hosts("--slice=backup-" + kind, "cluster")}}
+    if kind == "postgresql":
+        again["server"].update(on_hosts("--slice=postgresql-%s-server" % series, "cluster"))
     if kind == "mariadb":
         again["backups"]["release"] = "last-release"
         again.update({name: on_hosts("--slice=" + name, "cluster") for name in ("galera", *tiers.GALERA_SLICES)})

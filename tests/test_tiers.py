@@ -56,12 +56,12 @@ def test_every_path_has_a_row_and_every_row_a_path():
 
 def test_every_test_is_in_a_slice_that_runs_its_folder():
     for test in every_test():
-        name = tiers.slice_of(test)
+        name, folder = tiers.slice_of(test), test.split("/")[1]
+        picks = ["--slice=" + name]
         if name == "postgresql-18-server":
-            assert tiers.server_of(test) == "postgresql"
-            assert "on-hosts-rebuild PICK=--server=postgresql SERIES=postgresql-18" in run_tiers.SLICES[name].values()
-        else:
-            assert "on-hosts-%s PICK=--slice=%s" % (test.split("/")[1], name) in run_tiers.SLICES[name].values(), test
+            picks.append("--server=%s" % tiers.server_of(test))
+        calls = [call.split()[:2] for call in run_tiers.SLICES[name].values()]
+        assert any(["on-hosts-" + folder, "PICK=" + pick] in calls for pick in picks), test
 
 
 def test_every_file_of_tests_is_collected():
@@ -75,7 +75,7 @@ def test_the_tables_name_tests_that_exist():
     functions = {tiers.split(test)[0] for test in tests}
     assert not {*tiers.CORE, *tiers.NEEDS_OTHER_VERSION} - functions
     assert not {"%s[%s]" % (function, case) for function, cases in tiers.CORE.items() for case in cases} - tests
-    assert not [b for beginnings in tiers.SUITES.values() for b in beginnings if not any(tiers.begins(f, [b]) for f in functions)]
+    assert not [b for beginnings in (*tiers.SUITES.values(), tiers.QUIET) for b in beginnings if not any(tiers.begins(f, [b]) for f in functions)]
 
 
 def test_only_scenarios_can_be_in_no_suite():

@@ -186,7 +186,8 @@ QUIET = ("cluster/test_busy.py", "cluster/test_backlog.py::test_a_transaction_*_
 SERIES = {"mariadb": ("10.11", "11.8"), "mysql": ("9.7", "8.0", "8.4"), "postgresql": ("15", "18")}
 
 # What skips itself on the distribution's servers; as root that would be a failure.
-NEEDS_OTHER_VERSION = ("tests/rebuild/test_postgresql_settings.py::test_transaction_timeout_does_not_reach_our_sessions",)
+NEEDS_OTHER_VERSION = ("tests/rebuild/test_postgresql_settings.py::test_transaction_timeout_does_not_reach_our_sessions",
+                       "tests/cluster/test_takeover.py::test_a_postgresql_failover_slot")
 
 
 def row_of(path):
