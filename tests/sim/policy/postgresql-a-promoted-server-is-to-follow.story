@@ -64,14 +64,14 @@ cluster A B C postgresql
         | 5.23 B receives no more
         | 5.23 B leads term 3
         | 5.23 - primary B, epoch 3 (failover)
+        | 5.23 - sync {B}, acks 0
         | 5.23 C server dies
         | 5.24 B begins timeline 4
         | 5.24 B has the record of epoch 3 written
         | 5.24 - the record of epoch 3 is committed
-        | 5.33 - sync {B}, acks 0
-        | 5.33 B opens
-        | 5.34 B has the address
-        | 5.34 - B serves
+        | 5.24 B opens
+        | 5.25 B has the address
+        | 5.25 - B serves
         expect no-answers C
         expect down C within 1s
         expect sync B C within 12s
