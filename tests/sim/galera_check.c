@@ -148,21 +148,22 @@ void galera_check_discarding(struct cluster *cluster, unsigned host)
 void galera_check_taking_out(struct cluster *cluster, unsigned host)
 {
     const struct galera_group *group = galera_node_of(cluster, host)->run.group;
-    unsigned members = 0, left = 0, ahead = 0;
+    unsigned members = 0, left = 0, going_on = 0;
 
     counts_add(&cluster->world->counts, COUNT_TAKEN_OUT, 1);
     /* While faults last, the reports may be out of date. */
     if (!cluster->calm || !galera_is_member(cluster, host))
         return;
     for (unsigned i = 0; i < cluster->world->node_count; i++) {
-        bool is_ahead =
-            i < cluster->data_count && galera_log_of(cluster, i)->count > galera_log_of(cluster, host)->count;
+        /* Received is enough: a stall may have ended since the last probe, here and on others alike. */
+        bool goes_on = i < cluster->data_count && i != host && !galera_asks_for_pause(cluster, i) &&
+                       !galera_node_of(cluster, i)->run.stalled &&
+                       galera_node_of(cluster, i)->run.received >= galera_log_of(cluster, host)->count;
         members += group->view.starts[i] != 0;
-        ahead += is_ahead;
-        left += group->view.starts[i] &&
-                (i >= cluster->data_count || (is_ahead && !galera_asks_for_pause(cluster, i)));
+        going_on += group->view.starts[i] && goes_on;
+        left += group->view.starts[i] && (i >= cluster->data_count || goes_on);
     }
-    if (!ahead || 2 * left <= members)
+    if (!going_on || 2 * left <= members)
         world_violate(cluster->world, "rule: %s is taken out, though the rest cannot go on without it",
                       cluster_host_name(cluster, host));
 }
