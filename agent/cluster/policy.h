@@ -227,8 +227,8 @@ struct policy_galera {
 
 /* Since when. Derived by policy_track; may be zeroed at any time. */
 struct policy_tracker {
-    /* The own database was open while another node led: the observation that first showed it closed after
-     * that, UINT64_MAX: it is open still. 0: it was not, or has died since. Over terms. */
+    /* The own database was open: the observation that first showed it closed after that. UINT64_MAX: it is
+     * open still. 0: it was not, or has died since. Over terms. */
     uint64_t fenced_us;
     struct policy_marks marks;
     struct policy_service service; /* over terms */

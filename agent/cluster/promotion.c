@@ -457,7 +457,7 @@ static const Mha__DbObservation *able_to_follow(const struct policy_input *input
     if (!db || node->self || policy_is_leaving(node) || policy_is_too_old(node) || is_suspect(input, node) ||
         policy_doubt(input, node) ||
         (!db->drained && !db->applying) || /* told to follow it may drop what it cannot apply */
-        /* Promoted and never opened: no freeze keeps its log from growing. */
+        /* It is no replaying standby; if it was promoted, no freeze keeps its log from growing. */
         (input->settings.kind->holds_commits && !db->applying) || policy_is_other_history(db, input->db) ||
         !policy_holds(input->db->received, db->executed) || !policy_holds(input->db->received, db->received))
         return NULL;

@@ -115,6 +115,27 @@ static void test_what_a_fence_reports_is_not_compared(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
 }
 
+/* Its host stood still: the agent hears of the new leader and of the fence, with no probe in between. */
+static void test_a_fence_right_after_the_leadership(void)
+{
+    struct policy_tracker as_leader;
+
+    all_well();
+    decide();
+    as_leader = w.tracker;
+    b_serves_and_a_is_down();
+    b_replaced_a();
+    w.tracker = as_leader;
+    usable(&w.db[A], 101);
+    w.db[A].open = false;
+    w.db[A].read_only = w.db[A].fenced = true;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
+    w.db[A].observed_us++;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
+}
+
 /* What cannot be cut off: after some tries the server comes up with it. */
 static void test_tail_that_cannot_be_cut(void)
 {
@@ -609,6 +630,7 @@ int main(void)
         {"a server that was never ours", test_a_server_that_was_never_ours},
         {"the old primary returns", test_old_primary_returns},
         {"what a fence reports is not compared", test_what_a_fence_reports_is_not_compared},
+        {"nor if it was last seen open under its own leadership", test_a_fence_right_after_the_leadership},
         {"a tail that cannot be cut off", test_tail_that_cannot_be_cut},
         {"what it alone may hold is not cut", test_what_it_alone_may_hold_is_not_cut},
         {"a crashed primary is not cut while a member", test_crashed_primary_is_not_cut_while_a_member},

@@ -36,10 +36,10 @@ cluster A B X
         | 7.44 A leads no more
         | 7.44 A closes
         expect no-answers A for 3s
-        | 7.65 A its commits wait for 0 acknowledgements
-        | 7.65 A receives from B and acknowledges
-        | 7.65 B its commits wait for 1 acknowledgement
-        | 7.66 - sync {B A}, acks 1
+        | 7.44 A its commits wait for 0 acknowledgements
+        | 7.45 A receives from B and acknowledges
+        | 7.45 B its commits wait for 1 acknowledgement
+        | 7.46 - sync {B A}, acks 1
         expect follows A within 5s
         expect sync A B within 8s
         expect changes 0
