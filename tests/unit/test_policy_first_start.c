@@ -146,6 +146,7 @@ static void test_a_pair_that_serves(void)
 
     w.raft.role = RAFT_FOLLOWER; /* A receives as before: that ends, then it is compared, then it follows */
     seen_from(A);
+    w.tracker = (struct policy_tracker){0}; /* that was B's */
     w.db[A].received = (char *)"0-2-12";
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FREEZE);
