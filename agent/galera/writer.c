@@ -103,6 +103,12 @@ void galera_take_over(const struct policy_input *input, struct policy_output *ou
         output->renew_term = true;
     } else if (output->promotable) {
         propose_promotion(input, output);
+    } else if (galera_rebuild_of(input, input->self)) {
+        /* Whoever asked for that may know of damage, so it is not ended unasked. */
+        policy_set_reason(output,
+                          "only %s could take over, and it is to be rebuilt. Its server is still synced; to "
+                          "keep its data, run: mhactl rebuild --node %s --cancel",
+                          input->self->name, input->self->name);
     }
 }
 

@@ -78,6 +78,8 @@ static void follow_advice(struct cluster *cluster, const struct reading *status)
 
     if (advises_force(status))
         force(cluster, host);
+    else if (strstr(status->summary, " --cancel"))
+        operator_cancel(cluster, host);
     else if (strstr(status->health[host], "mhactl rebuild --node"))
         operator_rebuild_any(cluster, host);
     else if (strstr(status->summary, "run mhactl restore --over there again"))

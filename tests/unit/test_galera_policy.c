@@ -366,6 +366,23 @@ static void test_force_ends_rebuilds(void)
     CU_ASSERT(proposes(A, COMMAND_GALERA));
 }
 
+static void test_the_last_node_is_to_be_rebuilt(void)
+{
+    all_stopped("abc");
+    w.state.primary.node = w.state.sync.members[0].node = RECORD.keeper = B;
+    is_gone(B);
+    is_gone(C);
+    is_synced(A, "ax");
+    saw_view(A, ++servers[A].seqno, "ax");
+    is_to_be_rebuilt(A);
+    w.state.exclusions[0].by_operator = true;
+    commits(A, COMMAND_GALERA);
+    turn_of(A);
+    CU_ASSERT(!w.out.propose && strstr(w.out.waiting_for, "run: mhactl rebuild --node a --cancel"));
+    w.state.exclusion_count = 0;
+    CU_ASSERT(proposes(A, COMMAND_PROMOTE));
+}
+
 static void test_force_outlasts_its_request(void)
 {
     all_stopped("abc");
@@ -1143,6 +1160,8 @@ int main(void)
         {"a bootstrap stays with its node, unless that keeps failing", test_bootstrap_stays},
         {"a forced bootstrap needs a fence, and no Primary component", test_force},
         {"a forced bootstrap ends all rebuilds first", test_force_ends_rebuilds},
+        {"the last synced node, if it is to be rebuilt, names the way out",
+         test_the_last_node_is_to_be_rebuilt},
         {"a forced bootstrap that outlasts its request is recorded as forced",
          test_force_outlasts_its_request},
         {"a fork outlives later bootstraps", test_forks_stay},
