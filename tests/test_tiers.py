@@ -57,11 +57,11 @@ def test_every_path_has_a_row_and_every_row_a_path():
 def test_every_test_is_in_a_slice_that_runs_its_folder():
     for test in every_test():
         name, folder = tiers.slice_of(test), test.split("/")[1]
-        picks = ["--slice=" + name]
+        pick = "--slice=" + name + " JOBS=1" * (name == "quiet")
         if name == "postgresql-18-server":
-            picks.append("--server=%s" % tiers.server_of(test))
-        calls = [call.split()[:2] for call in run_tiers.SLICES[name].values()]
-        assert any(["on-hosts-" + folder, "PICK=" + pick] in calls for pick in picks), test
+            assert tiers.server_of(test) == "postgresql"
+            pick = (pick if folder == "cluster" else "--server=postgresql") + " SERIES=postgresql-18"
+        assert "on-hosts-%s PICK=%s" % (folder, pick) in run_tiers.SLICES[name].values(), test
 
 
 def test_every_file_of_tests_is_collected():
