@@ -534,6 +534,9 @@ void server_acknowledged(struct cluster *cluster, unsigned host, unsigned replic
 {
     struct server *server = cluster->hosts[host].server;
 
+    /* Each is delayed by chance, but on a real connection none overtakes another. */
+    if (server->replicas[replica].incarnation == incarnation && server->replicas[replica].count > count)
+        return;
     server->replicas[replica].incarnation = incarnation;
     server->replicas[replica].count = count;
     if (server->kind != SERVER_NAMED_WAIT)
