@@ -48,6 +48,7 @@ PROGRAMS = {
     "galera": ("tests/sim/test_galera_random", False),
     "galera-unit": ("tests/unit/test_galera_policy", True),
     "doubt-unit": ("tests/unit/test_policy_doubt", True),
+    "follow-unit": ("tests/unit/test_policy_follow", True),
     "rebuild-unit": ("tests/unit/test_policy_rebuild", True),
     "sites-unit": ("tests/unit/test_policy_sites", True),
     "step-unit": ("tests/unit/test_step", True),
