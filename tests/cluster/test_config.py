@@ -31,7 +31,7 @@ def refusal(cluster, node, *words, status=1):
 def test_settings_change_while_it_serves(cluster):
     primary = cluster.begin()
     replica = cluster.other(primary)
-    wait_for("all understand it", lambda: cluster.known_status()["feature_level"] >= 4, 30)
+    cluster.wait_feature_level(4)
     before = settings(cluster, replica)
     assert before["durability"] == "quorum" and before["database.standstill_timeout_ms"] == 1000
 
@@ -82,7 +82,7 @@ def test_settings_change_while_it_serves(cluster):
 def test_a_replicas_file_counts_when_durability_is_unset(cluster):
     primary = cluster.begin(writer=False)
     replica = cluster.other(primary)
-    wait_for("all understand it", lambda: cluster.known_status()["feature_level"] >= 4, 30)
+    cluster.wait_feature_level(4)
     change(cluster, primary, "set", "durability=quorum")
     replica.host.stop("agent")
     with open(os.path.join(replica.host.dir, "etc/agent.conf"), "a") as f:

@@ -153,7 +153,7 @@ def test_a_conflict_that_is_repaired_by_hand(make_cluster, kind):
 def test_a_filter_on_the_primarys_log(make_cluster, kind):
     cluster, primary, replica = begin(make_cluster, kind)
     primary.server.query("CREATE DATABASE local", "CREATE TABLE local.t (k INT PRIMARY KEY)")
-    wait_for("the cluster can record a doubt", lambda: cluster.known_status()["feature_level"] >= 6, 30)  # restarts and pauses put that off
+    cluster.wait_feature_level(6)
 
     def restart_in_place():
         assert cluster.mhactl("pause", node=primary).returncode == 0

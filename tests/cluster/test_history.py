@@ -17,7 +17,7 @@ MS = 1_000_000
 def begin(cluster, **options):
     """What the history tells comes with feature level 3, some seconds after the first start."""
     primary = cluster.begin(**options)
-    wait_for("all understand the newest fields", lambda: (cluster.known_status() or {}).get("feature_level", 0) >= 3, 30)
+    cluster.wait_feature_level(3)
     return primary
 
 

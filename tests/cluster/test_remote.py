@@ -85,7 +85,7 @@ def test_who_may_ask_what(cluster):
     cluster.begin(writer=False)
     if cluster.run.users.separate:
         users_of_a_database_host(cluster)
-    wait_for("the history tells who", lambda: (cluster.known_status() or {}).get("feature_level", 0) >= 3, 30)
+    cluster.wait_feature_level(3)
     people_on_other_machines(cluster)
     assert cluster.sanitizer_reports() == []
 

@@ -165,7 +165,7 @@ class Backups:
 
     def wait_all_sign(self):
         """A repository that is begun after this takes only signed files from the start."""
-        self.wait("the feature level is raised", lambda: (self.cluster.known_status().get("feature_level") or 1) >= 6)
+        self.cluster.wait_feature_level(6)
 
     def wait_copied(self, timeout_s=120):
         """The current line has a full copy."""

@@ -414,7 +414,7 @@ def test_17_mended_by_an_operator(cluster):
     replica.server.unlogged("RENAME TABLE shop.writes TO shop.hidden")
     wait_for("it is said", lambda: "no other node is fit to take over" in words(cluster), 10)
     cluster.wait_acknowledged(wire.now_ns(), 10, count=20)
-    wait_for("the cluster can record a doubt", lambda: cluster.status(replica)["feature_level"] >= 6, 30)
+    cluster.wait_feature_level(6)
     primary.power_off()
     no_primary_for(cluster, [replica], 3000)
     replica.server.unlogged("RENAME TABLE shop.hidden TO shop.writes")
