@@ -28,7 +28,7 @@ bool policy_priority_forbids(const struct policy_input *input, const struct poli
     return true;
 }
 
-static bool could_serve_promptly(const struct policy_input *input, const struct policy_node *node)
+bool policy_could_serve_promptly(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__DbObservation *db = policy_fresh_db(input, node);
     const Mha__VipState *vip = node->report ? node->report->vip : NULL;
@@ -43,7 +43,8 @@ unsigned policy_rank(const struct policy_input *input, const struct policy_node 
     unsigned priority = policy_priority(input, node);
     unsigned rank = 2 * priority + policy_in_primarys_site(input, node);
 
-    return rank > 2 * PRIORITY_DEFAULT && !could_serve_promptly(input, node) ? 2 * PRIORITY_DEFAULT : rank;
+    return rank > 2 * PRIORITY_DEFAULT && !policy_could_serve_promptly(input, node) ? 2 * PRIORITY_DEFAULT
+                                                                                    : rank;
 }
 
 const struct policy_node *policy_never_promoted_member(const struct policy_input *input)

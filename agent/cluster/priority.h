@@ -15,6 +15,8 @@ bool policy_never_promoted(const struct policy_input *input, const struct policy
 /* policy_never_promoted; if so, `why` gets a sentence with the remedy. */
 bool policy_priority_forbids(const struct policy_input *input, const struct policy_node *node, char *why,
                              size_t size);
+/* It has little left to apply, and can take the address. */
+bool policy_could_serve_promptly(const struct policy_input *input, const struct policy_node *node);
 /* For choosing a primary now, the higher the better: by priority, and then the primary's own site. Neither lifts it
  * above the default while it could not serve promptly. */
 unsigned policy_rank(const struct policy_input *input, const struct policy_node *node);

@@ -50,6 +50,7 @@ PROGRAMS = {
     "doubt-unit": ("tests/unit/test_policy_doubt", True),
     "follow-unit": ("tests/unit/test_policy_follow", True),
     "rebuild-unit": ("tests/unit/test_policy_rebuild", True),
+    "requests-unit": ("tests/unit/test_policy_requests", True),
     "sites-unit": ("tests/unit/test_policy_sites", True),
     "step-unit": ("tests/unit/test_step", True),
     "stalls-unit": ("tests/unit/test_stalls", True),

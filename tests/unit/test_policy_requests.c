@@ -73,6 +73,22 @@ static void test_switchover(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_OPEN);
 }
 
+static void test_switchover_passes_over_a_backlog(void)
+{
+    struct cluster_command command;
+    char error[512];
+
+    for (uint64_t behind = B; behind <= C; behind++) {
+        group_is_well(3, DB_WAITS_COUNT);
+        w.report[C].vip = &w.vip_b;
+        w.db[behind].drained = false;
+        w.db[behind].executed = (char *)"0-1-6";
+        w.db[behind].lag_ms = 20000;
+        CU_ASSERT_TRUE(policy_request_switchover(&w.input, 0, 1000000, &command, error, sizeof error));
+        CU_ASSERT_EQUAL(command.node, behind == B ? C : B);
+    }
+}
+
 static void test_switchover_has_a_way_back(void)
 {
     struct cluster_command command;
@@ -406,6 +422,7 @@ int main(void)
 {
     static const struct policy_test tests[] = {
         {"switchover, step by step", test_switchover},
+        {"a switchover passes over a replica with a long backlog", test_switchover_passes_over_a_backlog},
         {"a switchover has a way back", test_switchover_has_a_way_back},
         {"a switchover ends in time", test_switchover_ends_in_time},
         {"a forced failover ends", test_force_ends},
