@@ -101,10 +101,39 @@ enum error_code clone_check_donor(struct query *donor, const char *user, struct 
     return check_tables(donor, user, err);
 }
 
+/* CLONE drops the recipient's tables by statements in which it does not quote a backtick. It would fail at such a
+ * name every time, with some of the other tables gone. */
+static enum error_code check_names(struct query *own, struct error *err)
+{
+    enum error_code code = ERR_OK;
+    MYSQL_RES *result;
+    MYSQL_ROW row;
+
+    TRY(query_ask(
+        own, false, &result, err,
+        "SELECT SCHEMA_NAME, NULL, NULL FROM information_schema.SCHEMATA WHERE SCHEMA_NAME LIKE '%%`%%' "
+        "UNION ALL SELECT TABLE_SCHEMA, TABLE_NAME, REPLACE(TABLE_NAME, '`', '_') FROM "
+        "information_schema.TABLES WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_NAME LIKE '%%`%%' "
+        "ORDER BY 2 LIMIT 1"));
+    row = result ? mysql_fetch_row(result) : NULL;
+    if (row && row[1])
+        code = error_set(err, ERR_REFUSED,
+                         "CLONE cannot replace a table with a backtick in its name; run here: " UNLOGGED
+                         "RENAME TABLE %s TO %s" LOGGED_AGAIN,
+                         PASTED_TABLE(row[0], row[1]), PASTED_TABLE(row[0], row[2]));
+    else if (row)
+        code = error_set(err, ERR_REFUSED,
+                         "CLONE cannot replace a database with a backtick in its name; dump it unless the "
+                         "primary has it, and run here: " UNLOGGED "DROP DATABASE %s" LOGGED_AGAIN,
+                         PASTED(MYSQL_NAME, row[0]));
+    mysql_free_result(result);
+    return code;
+}
+
 enum error_code clone_check_recipient(struct query *own, const char *user, struct error *err)
 {
     if (has_grant(own, "CLONE_ADMIN"))
-        return ERR_OK;
+        return check_names(own, err);
     return error_set(err, ERR_REFUSED,
                      "this server's account %s lacks the privilege to clone; run here: " UNLOGGED
                      "GRANT CLONE_ADMIN ON *.* TO %s@'localhost'" LOGGED_AGAIN,

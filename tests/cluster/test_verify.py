@@ -150,6 +150,8 @@ def test_equal_copies(make_cluster, kind):
 
     primary.server.query("DROP TABLE IF EXISTS shop.fleeting", "CREATE TABLE shop.wide (k INT PRIMARY KEY, v TEXT)",
                          "INSERT INTO shop.wide SELECT k, REPEAT('x', 1000) FROM shop.big", timeout_s=60)
+    if kind == "mysql":  # the old primary may need a rebuild, which this name would hold up
+        primary.server.query("DROP TABLE IF EXISTS shop.`a ``b'.%s é`")
     process = start_slowly(cluster, replica)
     primary.power_off()
     cluster.wait_primary(60, but=primary)

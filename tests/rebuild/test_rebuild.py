@@ -476,6 +476,28 @@ def test_tables_that_a_copy_would_empty(pair):
 
 @pytest.mark.kinds("mysql")
 @pytest.mark.full
+def test_names_that_clone_cannot_drop(pair):
+    """It does not quote a backtick, and would fail at that name for ever, with other tables gone."""
+    primary, replica = pair
+    tables = ("`o``dd`.t", "shop.`a ``b`")
+    primary.server.query("CREATE DATABASE `o``dd`")
+    for table in tables:
+        primary.server.query(f"CREATE TABLE {table} (v int PRIMARY KEY)")
+        primary.server.query(f"INSERT INTO {table} VALUES (1)")
+    replica.receive(primary).done()
+    before = values(replica)
+    for _ in tables:
+        why = replica.receive(primary).failed()
+        assert values(replica) == before and not replica.unfinished(), why
+        with replica.server.root() as c:
+            for statement in why.split("run here: ")[1].split("; "):
+                c.execute(statement)
+    replica.receive(primary).done()
+    assert [replica.server.value(f"COUNT(*) FROM {table}") for table in tables] == [1, 1]
+
+
+@pytest.mark.kinds("mysql")
+@pytest.mark.full
 def test_a_donor_whose_tables_are_not_seen(pair):
     """With accounts as earlier samples made them a rebuild works as it did, unless it is certain that rows would be lost."""
     primary, replica = pair
