@@ -3,6 +3,7 @@
 import pytest
 
 from bed.host import wait_for
+from bed.server import REPLICATION_PASSWORD
 
 pytestmark = pytest.mark.full
 
@@ -15,7 +16,10 @@ def test_acknowledgements_are_switched_off_by_hand(make_cluster, kind):
     for restarts in range(kind == "mysql", 2):  # MySQL's setting has no effect on a receiver that runs
         told = replica.host.log("agent").count("it sent no acknowledgements")
         replica.server.query("SET GLOBAL rpl_semi_sync_%s_enabled = 0" % replica.server.WORDS[1].lower())
-        if restarts:
+        if restarts and kind == "mysql":  # without the password it would be refused, and restarted for that
+            account = replica.server.replica()["user"], REPLICATION_PASSWORD
+            replica.server.query("STOP REPLICA", "START REPLICA USER = '%s' PASSWORD = '%s'" % account)
+        elif restarts:
             replica.server.follow_anew_by_hand()
         wait_for("it is told to follow again", lambda: replica.host.log("agent").count("it sent no acknowledgements") > told, 60)
         wait_for("they are switched on", lambda: replica.server.variable("rpl_semi_sync_%s_enabled" % replica.server.WORDS[1].lower()), 60)

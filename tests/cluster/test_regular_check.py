@@ -155,11 +155,11 @@ def test_passing_states_raise_no_alarm(make_cluster, kind):
     old, new, _ = fail_over(cluster, lambda node: node.power_off(), 60)
     old.power_on()
     cluster.wait_in_sync()
-    result = cluster.mhactl("rebuild", "--node", old.name, node=new, timeout_s=120)
+    result = cluster.mhactl("rebuild", "--node", old.name, "--watch", node=new, timeout_s=120)
     assert result.returncode == 0, result
     cluster.wait_in_sync()
     wait_for("a check is clean", lambda: cluster.mhactl("check", node=new).returncode == 0, 10, 0.5)
-    wait_everywhere(cluster, "the feature level allows maintenance", lambda s: s["feature_level"] >= 4, 30)
+    cluster.wait_feature_level(4)
     assert cluster.mhactl("maintenance", old.name, "on", node=new).returncode == 0
     with halted(old.host, "mha4rdb-vipd"):
         wait_everywhere(cluster, "its health says so", lambda s: "vipd" in member(s, old)["health"], MINUTE_S)
