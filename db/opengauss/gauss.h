@@ -153,8 +153,13 @@ enum error_code gauss_fence(struct adapter *adapter, uint64_t deadline_us, struc
 
 /* ERR_REFUSED: the first setting under which the promise would not hold. Uses the sweep connection. */
 enum error_code gauss_require_settings(struct adapter *adapter, struct error *err);
-/* The port at which the server's replconninfo has `host`. ERR_REFUSED: at none, or at several. */
-enum error_code gauss_find_channel(struct pg_session *session, const char *host, unsigned *port,
+/* The other end of a replconninfo. */
+struct gauss_channel {
+    char host[GAUSS_WORD_BYTES]; /* as it is spelled there */
+    unsigned port;
+};
+/* The server's replconninfo for `host`. ERR_REFUSED: it has none, or several. */
+enum error_code gauss_find_channel(struct pg_session *session, const char *host, struct gauss_channel *out,
                                    struct error *err);
 enum error_code gauss_check(struct adapter *adapter, struct adapter_call *call,
                             const struct check_request *request, struct findings *out, struct error *err);

@@ -119,7 +119,7 @@ static void channel_value(const char *channel, const char *key, char out[GAUSS_W
     snprintf(out, GAUSS_WORD_BYTES, "%.*s", (int)strcspn(at, " \t"), at);
 }
 
-enum error_code gauss_find_channel(struct pg_session *session, const char *host, unsigned *port,
+enum error_code gauss_find_channel(struct pg_session *session, const char *host, struct gauss_channel *out,
                                    struct error *err)
 {
     PGresult *rows;
@@ -132,9 +132,10 @@ enum error_code gauss_find_channel(struct pg_session *session, const char *host,
         channel_value(PQgetvalue(rows, i, 0), "remotehost=", value);
         if (!ip_host_equal(value, host))
             continue;
+        memcpy(out->host, value, sizeof value);
         channel_value(PQgetvalue(rows, i, 0), "remoteport=", value);
-        *port = (unsigned)strtoul(value, NULL, 10);
-        found += *port != 0;
+        out->port = (unsigned)strtoul(value, NULL, 10);
+        found += out->port != 0;
     }
     PQclear(rows);
     return found == 1 ? ERR_OK
@@ -148,7 +149,7 @@ static enum error_code find_in_server(struct pg_check *check)
 {
     const char *source = check->request->source_host;
     struct gauss_probe probe;
-    unsigned port;
+    struct gauss_channel channel;
     enum error_code code = gauss_probe(check->session, &probe, check->err);
 
     if (code == ERR_REFUSED && strcmp(check->session->state, GAUSS_STATE_FIRST_CHANNEL) == 0)
@@ -162,7 +163,8 @@ static enum error_code find_in_server(struct pg_check *check)
         finding_add(check->out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "role", .fatal = true),
                     "stop the server, so that the agent starts it",
                     "its role is %s: it was not started by opengauss-ctl", probe.role);
-    if (source[0] && (code = gauss_find_channel(check->session, source, &port, check->err)) == ERR_REFUSED) {
+    if (source[0] &&
+        (code = gauss_find_channel(check->session, source, &channel, check->err)) == ERR_REFUSED) {
         finding_add(check->out, FOUND(FINDING_SETTING, .subject = "replconninfo", .fatal = true),
                     "give it one replconninfo for each other node   (in postgresql.conf)", "%s",
                     check->err->text);

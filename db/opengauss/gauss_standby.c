@@ -74,14 +74,14 @@ enum error_code gauss_drain(struct adapter *adapter, struct adapter_call *call, 
 
 /* ---- follow ---- */
 
-/* The port is compared with remoteport of replconninfo (walreceiverfuncs.cpp, SetWalRcvConninfo). */
+/* Host and port must be those of a replconninfo (walreceiverfuncs.cpp, SetWalRcvConninfo): both are taken from there. */
 enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     const char *host = call->order->host;
     char statement[DB_TEXT_BYTES + 64];
     struct gauss_probe probe;
-    unsigned port = 0;
+    struct gauss_channel channel = {0};
     enum error_code code = ERR_OK;
 
     TRY(gauss_begin(adapter, call, &probe, err));
@@ -91,10 +91,10 @@ enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call,
         return kill_for_restart(adapter, "it can only become a standby through a restart", err);
     TRY(rule_out_promotion(adapter, &probe, err));
     TRY(gauss_require_settings(adapter, err));
-    TRY(gauss_find_channel(session, host, &port, err));
+    TRY(gauss_find_channel(session, host, &channel, err));
     if (!pg_rule_is_closed(probe.rule))
         code = gauss_set(session, "synchronous_standby_names", RULE_CLOSED, err);
     snprintf(statement, sizeof statement, "SELECT disable_conn('specify_connection', %s, %u)",
-             QUOTED(PG_STRING, host), port);
+             QUOTED(PG_STRING, channel.host), channel.port);
     return code == ERR_OK ? pg_run(session, statement, NULL, err) : code;
 }
