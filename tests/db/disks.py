@@ -32,6 +32,11 @@ class Disk:
         give(self.path, SERVER_UID)
         os.chmod(self.path, 0o755)
 
+    def write_through(self):
+        """Its device then counts what is really written. Otherwise all lands in the image's cache at once, and a sync shows no progress."""
+        device = subprocess.check_output(["findmnt", "-no", "SOURCE", self.path], text=True).strip()
+        subprocess.run(["losetup", "--direct-io=on", device], check=True)
+
     def free_bytes(self):
         status = os.statvfs(self.path)
         return status.f_bavail * status.f_frsize

@@ -284,6 +284,7 @@ def test_the_device_of_the_binary_log_alone_hangs(make_disk, make_server, make_w
 def test_a_large_transaction_is_no_hang(make_disk, make_server, make_worker):
     """It is copied to the log and synced while nobody else can commit, for longer than a hang would be given."""
     disk = make_disk("ext4", megabytes=2600)
+    disk.write_through()
     server = make_server(1, f"--log-bin={disk.path}/bin", f"--tmpdir={disk.path}", "--max-allowed-packet=64M", "--binlog-format=ROW",
                          "--loose-binlog-transaction-compression=OFF",  # little would be left to copy
                          "--loose-binlog-large-commit-threshold=10G")  # from 11.7 on it would be renamed, not copied
