@@ -341,6 +341,18 @@ static void test_a_new_cause_is_no_relapse(void)
     }
 }
 
+static void test_an_operators_second_rebuild_is_no_relapse(void)
+{
+    begin();
+    b_is_rebuilt();
+    sync_is(1, 0);
+    w.state.exclusions[w.state.exclusion_count++] =
+        (struct cluster_exclusion){.id = 9, .node = B, .by_operator = true};
+    w.report[B].rebuild_unfinished = true;
+    pass_ms(20000);
+    CU_ASSERT_STRING_EQUAL(said(), "");
+}
+
 static void test_rebuilds_that_keep_failing(void)
 {
     begin();
@@ -390,6 +402,7 @@ int main(void)
         {"a stronger rule gets longer", test_a_stronger_rule_gets_longer},
         {"a rebuild that does not help", test_a_rebuild_that_does_not_help},
         {"a new cause is no relapse", test_a_new_cause_is_no_relapse},
+        {"an operator's second rebuild is no relapse", test_an_operators_second_rebuild_is_no_relapse},
         {"rebuilds that keep failing", test_rebuilds_that_keep_failing},
         {"a replica that has diverged, and one that has not",
          test_a_replica_that_has_diverged_and_one_that_has_not},
