@@ -47,6 +47,16 @@ unsigned policy_rank(const struct policy_input *input, const struct policy_node 
                                                                                     : rank;
 }
 
+int policy_compare_targets(const struct policy_input *input, const struct policy_node *node,
+                           const struct policy_node *other)
+{
+    unsigned rank = policy_rank(input, node), others = policy_rank(input, other);
+
+    if (rank != others)
+        return rank > others ? 1 : -1;
+    return policy_could_serve_promptly(input, node) - policy_could_serve_promptly(input, other);
+}
+
 const struct policy_node *policy_never_promoted_member(const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->state->sync.count; i++) {

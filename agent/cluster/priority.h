@@ -20,6 +20,9 @@ bool policy_could_serve_promptly(const struct policy_input *input, const struct 
 /* For choosing a primary now, the higher the better: by priority, and then the primary's own site. Neither lifts it
  * above the default while it could not serve promptly. */
 unsigned policy_rank(const struct policy_input *input, const struct policy_node *node);
+/* For a switchover: by rank, and then by who could serve promptly. Above 0: `node` is the better; 0: neither. */
+int policy_compare_targets(const struct policy_input *input, const struct policy_node *node,
+                           const struct policy_node *other);
 /* On a leader that could promote itself: a node of higher rank that holds as much, and should lead instead.
  * NULL: none. */
 const struct policy_node *policy_preferred(const struct policy_input *input);

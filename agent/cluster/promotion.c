@@ -275,21 +275,16 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
         policy_node_name(input, state->primary.node));
 }
 
-/* Prefers a node that may campaign now to one just restarted; then the higher rank; then, while it can still fetch what
- * it lacks, one that could serve promptly; then the one that holds more. */
+/* Prefers a node that may campaign now to one just restarted; then the higher rank; then the one that holds more. */
 static bool is_better(const struct policy_input *input, const struct policy_node *node,
                       const struct policy_node *best)
 {
     bool held = policy_held_until_us(input, node) != 0, best_held = policy_held_until_us(input, best) != 0;
-    bool can_catch_up = policy_serving_here(input) && input->db && input->db->state == MHA__DB_STATE__DB_UP &&
-                        input->db->open;
 
     if (held != best_held)
         return best_held;
     if (policy_rank(input, node) != policy_rank(input, best))
         return policy_rank(input, node) > policy_rank(input, best);
-    if (can_catch_up && policy_could_serve_promptly(input, node) != policy_could_serve_promptly(input, best))
-        return policy_could_serve_promptly(input, node);
     return policy_holds(policy_fresh_db(input, node)->received, policy_fresh_db(input, best)->received);
 }
 

@@ -46,12 +46,14 @@ static bool fail_for_no_successor(const struct policy_input *input, char *error,
                        "no node may be promoted; see mhactl status for each node's reason");
 }
 
-/* A replica that stands by is chosen only for its rank, as it has to join the sync set first. A far host is still
- * a member just after a move, and is chosen only by name. */
+/* A replica that stands by is chosen only if it is better, as it has to join the sync set first. A far host is still
+ * a member just after a move, and is chosen only by name. What a target has received matters less than in a
+ * failover: it is given the time to fetch the rest. */
 static const struct policy_node *best_target(const struct policy_input *input)
 {
     const struct policy_node *best = policy_best_other(input);
     bool was_far = best && policy_separation(input, best) == SEPARATION_FAR;
+    bool look_again = was_far || (best && !policy_could_serve_promptly(input, best));
     char why[POLICY_WHY_BYTES];
 
     if (was_far)
@@ -61,9 +63,10 @@ static const struct policy_node *best_target(const struct policy_input *input)
         const struct policy_node *rival = best || was_far ? best : policy_never_promoted_member(input);
 
         if (node->self || policy_separation(input, node) == SEPARATION_FAR ||
-            !(policy_may_join(input, node) || (was_far && policy_promotable(input, node, why, sizeof why))))
+            !(policy_may_join(input, node) ||
+              (look_again && policy_promotable(input, node, why, sizeof why))))
             continue;
-        if (rival ? policy_rank(input, node) > policy_rank(input, rival) : was_far)
+        if (rival ? policy_compare_targets(input, node, rival) > 0 : was_far)
             best = node;
     }
     return best;

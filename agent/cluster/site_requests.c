@@ -18,12 +18,14 @@ static bool has_site(const struct policy_input *input, const char *site, char *e
            text_refuse(error, size, "no database host is in a site called \"%s\"; see mhactl status", site);
 }
 
-/* Of equal ranks, a member of the sync set need not join first. */
+/* Of equals, a member of the sync set need not join first. */
 static bool is_better_target(const struct policy_input *input, const struct policy_node *node,
                              const struct policy_node *best)
 {
-    if (policy_rank(input, node) != policy_rank(input, best))
-        return policy_rank(input, node) > policy_rank(input, best);
+    int order = policy_compare_targets(input, node, best);
+
+    if (order != 0)
+        return order > 0;
     return policy_mode(input)->in_sync(input, node) && !policy_mode(input)->in_sync(input, best);
 }
 
