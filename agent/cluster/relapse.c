@@ -31,7 +31,7 @@ static const char *why_needed(const struct policy_input *input, const struct pol
     const Mha__DbObservation *db = policy_fresh_db(input, node);
     enum policy_need need = policy_needs_rebuild(input, node);
 
-    if (need == NEED_UNFINISHED && rebuild_ordered(input, node)) /* so is every one that is under way */
+    if (need == NEED_UNFINISHED && rebuild_ordered(input, node)) /* the running one has set that mark */
         return NULL;
     if (need != NEED_NONE)
         return db && db->trouble[0] ? db->trouble : policy_need_words(need, db);

@@ -7,6 +7,7 @@
 
 #define RATE_MAX_MB 100000
 /* The control socket answers questions and tells nothing by itself: so often is asked how far it is. */
+#define PROGRESS_BYTES (ERROR_TEXT_BYTES + 128) /* a failure may end with its remedy */
 #define WATCH_INTERVAL_US 500000
 
 enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const char *name, char *text,
@@ -45,7 +46,7 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
 /* Until it is over, a line for each change; not among the JSON of the answer. */
 static enum ctl_exit watch_rebuild(struct ctl *ctl, const char *name)
 {
-    char last[256] = "", text[256];
+    char last[PROGRESS_BYTES] = "", text[PROGRESS_BYTES];
     enum rebuild_progress progress;
 
     for (;;) {

@@ -122,10 +122,11 @@ static enum error_code check_names(struct query *own, struct error *err)
                          "RENAME TABLE %s TO %s" LOGGED_AGAIN,
                          PASTED_TABLE(row[0], row[1]), PASTED_TABLE(row[0], row[2]));
     else if (row)
-        code = error_set(err, ERR_REFUSED,
-                         "CLONE cannot replace a database with a backtick in its name; dump it unless the "
-                         "primary has it, and run here: " UNLOGGED "DROP DATABASE %s" LOGGED_AGAIN,
-                         PASTED(MYSQL_NAME, row[0]));
+        code = error_set(
+            err, ERR_REFUSED,
+            "CLONE cannot replace a database with a backtick in its name; dump what you need of it, "
+            "and run here: " UNLOGGED "DROP DATABASE %s" LOGGED_AGAIN,
+            PASTED(MYSQL_NAME, row[0]));
     mysql_free_result(result);
     return code;
 }
