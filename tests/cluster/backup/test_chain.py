@@ -109,7 +109,8 @@ def test_a_copy_by_hand_does_not_wait_for_the_next_interval(make_cluster):
 def test_an_interrupted_copy_and_restore_go_on(make_cluster, kind):
     shop = Shop(make_cluster, kind, batches=1)
     shop.fill(range(1, 14))
-    shop.query("CHECKPOINT" if kind == "postgresql" else "FLUSH TABLES shop.item FOR EXPORT")
+    # Otherwise autovacuum may rewrite the new pages between the two attempts, and then they have to be sent again.
+    shop.query(*(["VACUUM (FREEZE, ANALYZE)", "CHECKPOINT"] if kind == "postgresql" else ["FLUSH TABLES shop.item FOR EXPORT"]))
     whole = shop.copy("--full")
     shop.set(copy_rate_mb=60, threads=1)
     known, copier = set(shop.files("line-*/copy/*/sums/??????")), shop.spawn("backup", "now", "--full")
