@@ -66,7 +66,10 @@ void fresh_status_step(struct fresh_status *fresh)
 
 static void on_timer(void *context)
 {
-    fresh_status_step(context);
+    struct fresh_status *fresh = context;
+
+    agent_gather(fresh->agent); /* the last step's input points to reports that may have been freed since */
+    fresh_status_step(fresh);
 }
 
 static void ask_for_probe(struct agent *agent, const struct policy_node *node)
