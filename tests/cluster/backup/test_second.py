@@ -154,6 +154,7 @@ http.server.ThreadingHTTPServer((address, 8400), Guard).serve_forever()
 """
 
 
+@pytest.mark.timeout(900)
 def test_hosts_that_only_add(make_cluster):
     cluster = make_cluster(kind="postgresql", clocks=True, profile="wan", data=("db1",), arbiter=None)
     s3 = S3(cluster.run, cluster.switch)
