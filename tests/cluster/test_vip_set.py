@@ -170,7 +170,7 @@ def test_refusals_change_nothing(begin):
 @pytest.mark.parametrize("fault", ["power", "agent"])
 def test_the_primary_fails_between_the_addresses(begin, fault):
     cluster, primary, replica = begin()
-    cluster.wait_feature_level(5)
+    cluster.wait_feature_level(5, 60)
     hold = primary.host.file("hold", "")
     command = cluster.run.spawn([replica.host.program("mhactl"), "-s", replica.control, "vip", "set", NEW])
     wait_for("the primary's files are saved", lambda: names(primary, NEW))
@@ -191,7 +191,7 @@ def test_the_primary_fails_between_the_addresses(begin, fault):
 @pytest.mark.full
 def test_a_host_that_was_away_follows_or_says_why_not(begin):
     cluster, primary, replica = begin()
-    cluster.wait_feature_level(5)
+    cluster.wait_feature_level(5, 60)
     replica.host.stop("agent")
     wait_for("it is missed", lambda: not member(cluster.status(primary), replica)["reachable"])
     for address in (THIRD, NEW):

@@ -46,7 +46,7 @@ def cloned(make_cluster, run, kind):
     production.cluster.begin(writer=False)
     production.begin()
     production.wait_archived()
-    production.cluster.wait_feature_level(3)  # then its promotions have a time, which tells them apart
+    production.cluster.wait_feature_level(3, 60)  # then its promotions have a time, which tells them apart
     with hosts.Run(run.variant, "clone") as other:
         clone = Site(lambda **options: Cluster(other, **options), kind, production.repository)
         ours, theirs = production.node.host, clone.node.host

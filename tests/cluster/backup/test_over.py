@@ -38,7 +38,7 @@ class Story(Backups):
         self.cluster.start_writer(50, keys_above=max(self.kept) + 1000)
         self.writes_go_on()
         self.wait_archived()
-        self.cluster.wait_feature_level(5)
+        self.cluster.wait_feature_level(5, 60)
         self.base, self.since = set(), 0
 
     def rows(self):

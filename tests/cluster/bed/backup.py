@@ -165,7 +165,7 @@ class Backups:
 
     def wait_all_sign(self):
         """A repository that is begun after this takes only signed files from the start."""
-        self.cluster.wait_feature_level(6)
+        self.cluster.wait_feature_level(6, 60)
 
     def wait_copied(self, timeout_s=120):
         """The current line has a full copy."""

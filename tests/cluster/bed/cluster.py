@@ -288,9 +288,9 @@ class Cluster:
     def known_status(self):
         return wait_for("a data host tells of a quorum", self.data_status)
 
-    def wait_feature_level(self, level):
+    def wait_feature_level(self, level, timeout_s=30):
         """A new cluster raises it after some calm seconds; restarts and pauses put that off."""
-        wait_for("feature level %d is in force" % level, lambda: (self.known_status().get("feature_level") or 1) >= level, 60, 0.2)
+        wait_for("feature level %d is in force" % level, lambda: (self.known_status().get("feature_level") or 1) >= level, timeout_s, 0.2)
 
     def primary(self):
         """From outside: the data node that has the VIP and whose server is writable; None if that is not one."""
