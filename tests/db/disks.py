@@ -32,10 +32,12 @@ class Disk:
         give(self.path, SERVER_UID)
         os.chmod(self.path, 0o755)
 
+    def device(self):
+        return subprocess.check_output(["findmnt", "-no", "SOURCE", self.path], text=True).strip()
+
     def write_through(self):
         """Its device then counts what is really written. Otherwise all lands in the image's cache at once, and a sync shows no progress."""
-        device = subprocess.check_output(["findmnt", "-no", "SOURCE", self.path], text=True).strip()
-        subprocess.run(["losetup", "--direct-io=on", device], check=True)
+        subprocess.run(["losetup", "--direct-io=on", self.device()], check=True)
 
     def free_bytes(self):
         status = os.statvfs(self.path)
@@ -77,7 +79,7 @@ class Disk:
 
     def become_read_only(self):
         """As the kernel does after an error that it found in the file system."""
-        device = subprocess.check_output(["findmnt", "-no", "SOURCE", self.path], text=True).strip()
+        device = self.device()
         with open(f"/sys/fs/ext4/{os.path.basename(device)}/trigger_fs_error", "w") as f:
             f.write("a test\n")
         assert os.system(f"touch {self.path}/x 2> /dev/null") != 0

@@ -48,7 +48,7 @@ def test_a_disk_that_completes_nothing(on_disk):
 def test_a_disk_that_is_at_work(on_disk):
     """The same writes wait as long, but the disk completes what others ask of it: the server may be next."""
     disk, worker, _load = on_disk
-    device = subprocess.check_output(["findmnt", "-no", "SOURCE", disk.path], text=True).strip()
+    device = disk.device()
     read = subprocess.Popen(["sh", "-c", f"while :; do dd if={device} of=/dev/null bs=4k count=100 iflag=direct 2>&-; sleep 0.05; done"])
     try:
         begin = time.monotonic()
