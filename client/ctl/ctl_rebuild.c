@@ -6,8 +6,8 @@
 #include "common/status/node_health.h"
 
 #define RATE_MAX_MB 100000
-/* The control socket answers questions and tells nothing by itself: so often is asked how far it is. */
 #define PROGRESS_BYTES (ERROR_TEXT_BYTES + 128) /* a failure may end with its remedy */
+/* The control socket answers questions and tells nothing by itself: so often is asked how far it is. */
 #define WATCH_INTERVAL_US 500000
 
 enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const char *name, char *text,
