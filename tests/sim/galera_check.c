@@ -212,12 +212,23 @@ static void go_on_from(struct cluster *cluster, unsigned host, bool restored)
     galera->forced = true;
 }
 
+/* Its view there has a seqno that is another event's in the cluster, even if its applier never came to it. */
+static bool last_ran_alone(const struct cluster *cluster, unsigned host)
+{
+    unsigned start = galera_node_of(cluster, host)->kept.starts[host];
+
+    for (const struct galera_group *group = cluster->galera->groups; group; group = group->next)
+        if (group->split && start && group->view.starts[host] == start)
+            return true;
+    return false;
+}
+
 static void check_rebuild(struct cluster *cluster, unsigned host)
 {
     const struct galera_node *node = galera_node_of(cluster, host);
 
     counts_add(&cluster->world->counts, COUNT_REBUILT_UNASKED, 1);
-    if (!node->missed_bootstrap && !cluster->archiving &&
+    if (!node->missed_bootstrap && !cluster->archiving && !last_ran_alone(cluster, host) &&
         galera_agrees(cluster, host, cluster->galera->groups))
         world_violate(cluster->world, "rule: %s is rebuilt, though its data is the cluster's",
                       cluster_host_name(cluster, host));
