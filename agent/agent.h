@@ -154,7 +154,9 @@ static inline void agent_wake(struct agent *agent)
 }
 
 /* ---- gather.c ---- */
-void agent_gather(struct agent *agent); /* step.input, as of now */
+/* step.input, as of now. It points to the newest reports and observation, and callbacks read it between two
+ * steps: so whoever frees one of them calls this. */
+void agent_gather(struct agent *agent);
 void agent_take_report(struct agent *agent, uint64_t from,
                        Mha__AgentMessage *message); /* takes the message */
 void agent_send_report(struct agent *agent);

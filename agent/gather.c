@@ -30,6 +30,7 @@ void agent_take_report(struct agent *agent, uint64_t from, Mha__AgentMessage *me
     mha__agent_message__free_unpacked(node->message, NULL);
     node->message = message;
     node->reported_us = clock_now_us();
+    agent_gather(agent);
 }
 
 static void gather_local(struct agent *agent)

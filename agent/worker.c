@@ -72,6 +72,7 @@ static void on_observation(void *context, Mha__DbObservation *observation)
     struct agent *agent = context;
 
     track_received(agent, observation);
+    agent_gather(agent);
     agent_wake(agent);
     agent_send_report(agent);
 }
@@ -94,6 +95,7 @@ static void on_exited(void *context, const char *how)
     agent->worker_killed = false;
     agent->worker_probe_ms = agent->worker_standstill_ms = 0;
     loop_add_after(agent->worker_timer, step_worker_gone(&agent->step));
+    agent_gather(agent);
     agent_wake(agent);
 }
 

@@ -68,7 +68,7 @@ static void on_timer(void *context)
 {
     struct fresh_status *fresh = context;
 
-    agent_gather(fresh->agent); /* the last step's input points to reports that may have been freed since */
+    agent_gather(fresh->agent);
     fresh_status_step(fresh);
 }
 
