@@ -15,6 +15,8 @@
 /* From the beginning of the stop: until the server is closed, and until its log is archived. */
 #define CLOSE_US 2000000u
 #define STOP_US 3500000u
+/* The latter, if this server is the one that is restored: its restart takes seconds anyway. */
+#define OWN_STOP_US 15000000u
 #define HAND_OVER_ELECTIONS 3
 
 static const struct policy_node *restored_node(const struct policy_input *input)
@@ -141,7 +143,8 @@ bool policy_stop_for_restore(struct policy_tracker *tracker, const struct policy
     if (!memory->id ||
         (!memory->closing_us && (tracker->change != RULE_CHANGE_NONE || !begin_stop(memory, input, output))))
         return false;
-    late = input->now_us - memory->closing_us > STOP_US;
+    late = input->now_us - memory->closing_us >
+           (input->state->restore.node == input->self->id ? OWN_STOP_US : STOP_US);
     output->vip_hold = input->vip && input->vip->held;
     output->db_watch = true;
     policy_set_reason(output, "restore: stopping writes, and archiving the last of them");
