@@ -61,7 +61,7 @@ SLICES = {
     "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip", "cluster"),
               "packages": "packages-check", "coverage": "coverage-check"},
     "memory": {**BUILD, **on_hosts("--slice=memory", "db", "cluster"), **on_hosts("--slice=tools", "vip-release")},
-    "quiet": {**BUILD, **on_hosts("--slice=quiet JOBS=1", "cluster")},
+    "quiet": {**BUILD, **on_hosts("--slice=quiet JOBS=1", "db", "cluster")},
     "upgrades": {"build": "check-build check-build-releases", **on_hosts("--slice=upgrades", "cluster"), "packages": "packages-upgrades"},
     "sim": {**BUILD, "unit": "VARIANT=san unit-quick unit-slow", "sim": "sim", "new-seeds": "soak SEEDS=2000", "mutants": "mutants"},
     "fuzz": {"fuzz": "fuzz-check", "planted": "fuzz-planted"},

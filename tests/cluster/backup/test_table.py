@@ -452,7 +452,7 @@ def test_a_dropped_table_comes_back(make_cluster, monkeypatch):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_large_table_is_interrupted_and_then_back_in_time(make_cluster, kind):
+def test_a_large_table_is_interrupted_and_then_back(make_cluster, kind):
     story = dropped_table(make_cluster, kind, 100)
 
     def wait_for_rows():
@@ -485,12 +485,18 @@ def test_a_large_table_is_interrupted_and_then_back_in_time(make_cluster, kind):
     assert story.tables("big") == os.listdir(story.work) == [] and all(name[:-2] in story.said for name in story.unfinished())
     story.cluster.wait_in_sync(120)
 
+    story.restore("--table", "d.big")
+    story.everywhere([(200000, 200000 * 448)], "SELECT COUNT(*), SUM(LENGTH(t)) FROM big")
+    assert story.cluster.harm() == []
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_large_table_is_back_in_time(make_cluster, kind):
+    story = dropped_table(make_cluster, kind, 100)
     began = time.monotonic()
     story.mhactl("restore", "--to", story.target, "--into", story.new_directory(), node=story.primary)
     between = time.monotonic()
     story.restore("--table", "d.big")
     directory_s, table_s = between - began, time.monotonic() - between
     print("%s: into a directory %.1f s, the table %.1f s" % (kind, directory_s, table_s))
-    story.everywhere([(200000, 200000 * 448)], "SELECT COUNT(*), SUM(LENGTH(t)) FROM big")
-    assert story.cluster.harm() == []
     assert table_s < directory_s + 20
