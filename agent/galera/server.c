@@ -18,6 +18,8 @@
 #define STUCK_US 30000000u
 /* How long a join waits for each node that is ahead of it. */
 #define TURN_US 30000000u
+/* ... and for garbd, which tries to connect every second. */
+#define GARBD_TURN_US 3000000u
 /* How long a launcher may take to listen. */
 #define LAUNCH_US 5000000u
 /* How long a bootstrap waits for servers to stop that would otherwise connect to it. */
@@ -246,6 +248,23 @@ static bool has_turn(struct policy_galera *since, const struct policy_input *inp
     return !ahead || has_lasted(input, since->queued_us, (uint64_t)ahead * TURN_US);
 }
 
+/* After a bootstrap garbd arrives at once, unasked. If a server arrives with it, Galera can fail to agree on the
+ * next view, and then no Primary component is left (tried on 26.4, with TLS). */
+static bool waits_for_garbd(struct policy_galera *since, const struct policy_input *input,
+                            struct policy_output *output)
+{
+    const Mha__GaleraView *view = galera_state(input, galera_leader(input))->view;
+    bool expected = false;
+
+    for (unsigned i = 0; i < input->node_count && view->n_members == 1; i++)
+        expected |= input->nodes[i].arbiter && policy_node_reachable(input, &input->nodes[i]);
+    track_value(&since->alone_us, &since->alone_seqno, expected ? view->seqno + 1 : 0, input->now_us);
+    if (!expected || has_lasted(input, since->alone_us, GARBD_TURN_US))
+        return false;
+    policy_set_reason(output, "it waits until garbd has joined");
+    return true;
+}
+
 /* Its server has found the component by itself, and its data may differ. */
 static bool has_forked_member(const struct policy_input *input)
 {
@@ -350,8 +369,8 @@ static void join_component(struct policy_galera *since, const struct policy_inpu
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
 
     if (!may_join(input, galera_leader(input), output->waiting_for, sizeof output->waiting_for) ||
-        galera_stays_out(since, input, output) || !has_turn(since, input, output) ||
-        !order_join(since, input, output))
+        galera_stays_out(since, input, output) || waits_for_garbd(since, input, output) ||
+        !has_turn(since, input, output) || !order_join(since, input, output))
         return;
     name_peers(input, rebuild, &output->order.galera);
     since->rebuild_id = rebuild ? rebuild->id : 0;

@@ -889,6 +889,22 @@ static void test_garbd_lost(void)
     CU_ASSERT(stops(A));
 }
 
+static void test_garbd_joins_first(void)
+{
+    for (int arrives = 0; arrives <= 1; arrives++) {
+        a_serves("a");
+        w.nodes[C - 1] = (struct policy_node){.id = C, .name = "arb", .arbiter = true, .heard_us = NOW_US};
+        CU_ASSERT(!joins(B) && strstr(w.out.waiting_for, "garbd"));
+        later(2 * E_US);
+        CU_ASSERT_FALSE(joins(B));
+        if (arrives)
+            saw_view(A, VIEW_SEQNO, "ax");
+        else
+            later(E_US);
+        CU_ASSERT(joins(B));
+    }
+}
+
 static void test_slow_launcher(void)
 {
     a_serves("ab");
@@ -1190,6 +1206,7 @@ int main(void)
         {"a copy that ended while no agent ran is not taken again", test_copy_ended_unseen},
         {"a joiner that applies nothing is stopped", test_dead_applier},
         {"servers that lack only garbd do not wait for it", test_garbd_lost},
+        {"after a bootstrap garbd joins first", test_garbd_joins_first},
         {"a launcher gets time to listen", test_slow_launcher},
         {"a restore on a writer that is lost is given up", test_restore_lost},
         {"a node that applies nothing goes if a majority is through", test_in_the_way},
