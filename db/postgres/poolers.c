@@ -299,6 +299,11 @@ void poolers_check(struct poolers *poolers, const struct check_request *request,
     /* What is left of the last switchover must not end the pause of the next. */
     if (request->switchover && poolers->server == POOLERS_SERVER_FOLLOWS)
         resume_after(poolers, 0, false);
+    /* What failed may have been put right since, so the retry comes now. A pause makes it due much later. */
+    EACH_POOLER (pooler, poolers)
+        if (pooler->unresumed.code != ERR_OK && pooler->resume_us &&
+            pooler->resume_us <= asked_us + RESUME_AGAIN_US)
+            pooler->resume_us = asked_us;
     if (try_all(poolers, waiter))
         EACH_POOLER (pooler, poolers)
             report_pooler(pooler, asked_us, out);
