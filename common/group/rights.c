@@ -150,6 +150,6 @@ bool rights_trust_snapshot(void *context, const struct raft_snapshot *whole)
 
     if (!group->snapshot_needs_seal || seal_fits_snapshot(rights_sealer(group), whole))
         return true;
-    refusals_log(&group->refusals, clock_now_us(), "a snapshot", NOT_SEALED("a snapshot"));
+    refusals_log(&group->refusals, clock_now_us(), "the arbiter", NOT_SEALED("a snapshot"));
     return false;
 }
