@@ -45,7 +45,8 @@ def on_hosts(pick, *folders):
 
 # Slice -> part -> the arguments of make.
 SLICES = {
-    **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in (*tiers.CASES, *tiers.SERVERS, "galera", *tiers.GALERA_SLICES)},
+    **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")}
+       for case in (*tiers.CASES, *tiers.SERVERS, *tiers.OTHER_SLICES, "galera", *tiers.GALERA_SLICES)},
     **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **({"others": "servers last-release SERIES=mariadb-11.8"} if kind == "mariadb" else {}),
                           **on_hosts("--slice=backup-" + kind, "cluster")} for kind in tiers.SERVERS},
     **{"sites-" + kind: {**BUILD, **on_hosts("--slice=sites-" + kind, "cluster"), "chaos": "chaos SECONDS=600 SEED=11 SITES=2+2 SERVER=" + kind}
@@ -58,7 +59,7 @@ SLICES = {
     "kube-ipv6": {"alone": "kube MHA_KUBE_FAMILIES=IPv6 TESTS=test_families", "dual": "kube MHA_KUBE_FAMILIES=IPv4,IPv6 TESTS=test_families"},
     "db": {**BUILD, **on_hosts("--slice=db", "db")},
     "rebuild": {**BUILD, **on_hosts("--slice=rebuild", "rebuild"), "client-libraries": "client-libraries"},
-    "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip", "cluster"),
+    "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip"),
               "packages": "packages-check", "coverage": "coverage-check"},
     "memory": {**BUILD, **on_hosts("--slice=memory", "db", "cluster"), **on_hosts("--slice=tools", "vip-release")},
     "quiet": {**BUILD, **on_hosts("--slice=quiet JOBS=1", "db", "cluster")},

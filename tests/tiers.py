@@ -175,6 +175,13 @@ GALERA_SLICES = {
     "galera-faults": ("cluster/galera/test_bootstrap.py", "cluster/galera/test_one_node.py", "cluster/galera/test_transfers.py"),
 }
 
+# The cluster tests that name no server. The first beginning that fits counts.
+OTHER_SLICES = {
+    "jobs": ("cluster/jobs/",),
+    "monitoring": tuple("cluster/test_" + name for name in "false_alarms gate page prometheus reach regular_check stalls takeover verify".split()),
+    "cluster": ("cluster/",),
+}
+
 # These measure the programs as they are packaged, so their slice never collects coverage.
 MEMORY = ("cluster/test_gate_memory.py", "db/test_observe.py::test_memory_and_time_at_rest")
 
@@ -252,7 +259,9 @@ def slice_of(test):
         return "memory"
     if begins(test, QUIET):
         return "quiet"
-    for folder, name in (("db", "db"), ("rebuild", "rebuild"), ("vip", "tools"), ("cluster/upgrade", "upgrades")):
+    if begins(test, ("cluster/upgrade/", "cluster/test_arbiter.py::test_releases_")):  # they need the earlier releases
+        return "upgrades"
+    for folder, name in (("db", "db"), ("rebuild", "rebuild"), ("vip", "tools")):
         if test.startswith("tests/%s/" % folder):
             return name
     if test.startswith("tests/cluster/galera/"):
@@ -263,7 +272,7 @@ def slice_of(test):
     if test.startswith(("tests/cluster/test_sites.py", "tests/cluster/test_sites_distant.py")):
         return "sites-" + server_of(test)
     named = re.search("|".join(CASES), case)
-    return named[0] if named else server_of(test) or "tools"
+    return named[0] if named else server_of(test) or next(name for name, files in OTHER_SLICES.items() if begins(test, files))
 
 
 # ---- the plugin ----
