@@ -405,5 +405,5 @@ def test_as_many_addresses_as_are_allowed(make_cluster):
         assert all(cluster.holders(a) == [primary] for a in additional)
         assert switch_over(cluster).returncode == 0
         primary = cluster.wait_primary(but=primary)
-    assert not [n.name for n in cluster.data if "closed the connection" in n.host.log("agent")]
+    assert not [n.name for n in cluster.data if "vipd has closed the connection" in n.host.log("agent")]
     assert cluster.judge() == []

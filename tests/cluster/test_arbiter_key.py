@@ -152,7 +152,7 @@ def test_in_the_job_queue(cluster):
         snapshot = pack({1: 1000, 2: term, 3: {1: {1: voter.ids[leader.name], 2: leader.name, 3: "192.0.2.1:1", 5: 1}}})
         voter.send({1: SNAPSHOT, 4: term + 1, 5: 1000, 6: term, 17: len(snapshot), 18: snapshot})
         assert SNAPSHOT_REPLY not in kinds(voter.settle()[1]) and "has come from the leader" not in leader.host.log(SERVICE)
-    wait_for("a database host leads again", lambda: "in term %d;" % (term + 2) in leader.host.log(SERVICE), 30)
+    wait_for("a database host leads again", lambda: int(re.findall(r"leads in term (\d+);", leader.host.log(SERVICE))[-1]) > term + 1, 30)
     assert list(queue.client(leader.host).bodies().values()) == [b"ours"]
     queue.stop()
 

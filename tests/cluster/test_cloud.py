@@ -115,11 +115,11 @@ def test_gates_that_haproxy_could_not_use(make_cluster):
         assert (result.returncode, result.stdout) == (1, ""), result
         return result.stderr
 
+    assert "not answer in HTTP" in refused("--gate-port", "8010")
     other.host.stop("gate")
     assert "the gate of %s" % other.name in refused() and "mhactl service on gate" in refused()
     told = json.loads(printed(cluster, "haproxy", "--no-check", "-o", "json"))
     assert told == {"kind": "haproxy", "text": printed(cluster, "haproxy", "--no-check"), "notes": []}
-    assert "not answer in HTTP" in refused("--gate-port", "8010")
 
     for node in cluster.data:
         pem = node.host.file("etc/gate.pem", cluster.authority.issue(node.host.address), cluster.run.users.client, 0o600)

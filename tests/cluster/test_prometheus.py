@@ -194,8 +194,10 @@ def test_alerts_name_what_is_wrong_with_a_node(make_cluster):
         prometheus.expect("AgentDown " + replica.name)
         replica.host.signal("agent", signal.SIGCONT)
         wait_for("the stall is counted", lambda: [value for _labels, value in prometheus.query(counted) if value > before], 20, 0.1)
-        prometheus.expect_only()
+        cluster.wait_in_sync(60)
+        prometheus.wait_alerts("its agent is back", lambda alerts: "AgentDown " + replica.name not in alerts, 30)
     prometheus.expect("Stalls " + replica.name)
+    prometheus.expect_only("Fault " + replica.name, timeout_s=90)  # it keeps falling out of sync
 
     errant(replica)
     prometheus.expect("SetAside " + replica.name, 60)

@@ -405,7 +405,7 @@ class Cluster:
                 except subprocess.TimeoutExpired:
                     parts.append("mhactl: no answer")
             parts += self._describe_server(node)
-            for log in ["agent", "vipd", "arbiter", "garbd", "backup", "database"]:
+            for log in ["agent", "vipd", "arbiter", "garbd", "backup", "jobs", "database"]:
                 tail = node.host.log(log).splitlines()[-25:]
                 if tail:
                     parts.append("-- %s.log\n%s" % (log, "\n".join(tail)))

@@ -76,7 +76,7 @@ def test_times_schedules_and_retries(make_cluster, error_s):
     arbiter, arbiters_clock = cluster.arbiter.host, Clock(cluster.run, "arbiter")
     queue.script("note", 'echo "$MHA4RDB_JOB" >>$SHARED/runs')
     queue.script("pass", "true")
-    queue.script("fail", "date +%s.%N >>$SHARED/tries; exit 1")
+    queue.script("fail", "LD_PRELOAD= date +%s.%N >>$SHARED/tries; exit 1")  # the true time, on whichever host
     in_two_hours = time.strftime("%M %H * * *", time.gmtime(time.time() + 2 * HOUR_S))
     queue.mhactl("job", "run", "switchover", "--at", "+2h")
     wait_for("a database host leads", lambda: queue.leader() is not arbiter)
