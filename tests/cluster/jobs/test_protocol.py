@@ -108,6 +108,8 @@ def test_waiting_and_time(make_queue, server):
     producer.put(b"a", delay_s=1, ttr_s=2)
     assert first.reply() == ("RESERVED 1 1", b"a") and time.monotonic() - begun > 0.99
     assert first.ask("reserve") == "DEADLINE_SOON" and time.monotonic() - begun > 1.99
+    if server == "beanstalkd":  # 1.12 loses a timer that fires in the deadline's very microsecond; a command of the holder sets it again
+        wait_for("the time has run out", lambda: first.stats("stats-job 1")["timeouts"])
     assert second.reply() == ("RESERVED 1 1", b"a") and time.monotonic() - begun > 2.99
     assert first.ask("delete 1") == "NOT_FOUND" and first.stats("stats-job 1")["timeouts"] == 1
     assert second.ask("delete 1") == "DELETED"
