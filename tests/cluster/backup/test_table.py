@@ -499,4 +499,6 @@ def test_a_large_table_is_back_in_time(make_cluster, kind):
     story.restore("--table", "d.big")
     directory_s, table_s = between - began, time.monotonic() - between
     print("%s: into a directory %.1f s, the table %.1f s" % (kind, directory_s, table_s))
+    story.everywhere([(200000, 200000 * 448)], "SELECT COUNT(*), SUM(LENGTH(t)) FROM big")
+    assert story.cluster.harm() == []
     assert table_s < directory_s + 20
