@@ -269,7 +269,7 @@ $(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(CO
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson -lz
 $(BUILD)/tests/unit/test_status_views: %: %.o $(KUBE_LIB) $(GATE_LIB) $(CLIENT_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) -lcurl -ljansson -lz -lm -pthread
-$(BUILD)/tests/unit/test_galera_policy: %: %.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
+$(filter $(BUILD)/tests/unit/test_galera_%,$(UNIT_TESTS)): %: %.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(filter $(BUILD)/tests/unit/test_vipd_%,$(filter-out %_client,$(UNIT_TESTS))): %: %.o $(VIPD_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(CONFINE_LIBS)
