@@ -96,6 +96,11 @@ static unsigned node_preference(const struct policy_input *input, const struct p
            2 * policy_in_primarys_site(input, node) + (node->id == input->raft->leader);
 }
 
+static bool is_fit_to_bootstrap(const struct policy_input *input, const struct policy_node *node)
+{
+    return galera_data_of(input, node) == GALERA_DATA_OURS && galera_can_lead(input, node);
+}
+
 static const struct policy_node *most_advanced_node(const struct policy_input *input)
 {
     const struct policy_node *best = NULL;
@@ -104,7 +109,7 @@ static const struct policy_node *most_advanced_node(const struct policy_input *i
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         const Mha__GaleraState *state = galera_waiting(input, node);
-        if (!state || galera_data_of(input, node) != GALERA_DATA_OURS || !galera_can_lead(input, node) ||
+        if (!state || !is_fit_to_bootstrap(input, node) ||
             ((galera_rebuild_of(input, node) || policy_doubt(input, node)) && !has_acknowledged(input, node)))
             continue;
         if (!best || state->seqno > seqno ||
@@ -148,6 +153,37 @@ static const struct policy_node *choose_first(const struct policy_input *input, 
     return chosen ? chosen : input->self;
 }
 
+/* A node that has the recorded view, and is passed over only because it is to be rebuilt. NULL: none. */
+static const struct policy_node *find_passed_over(const struct policy_input *input)
+{
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__GaleraState *state = galera_waiting(input, node);
+        if (state && state->seqno >= input->state->galera.seqno && galera_rebuild_of(input, node) &&
+            is_fit_to_bootstrap(input, node) && !policy_doubt(input, node))
+            return node;
+    }
+    return NULL;
+}
+
+static bool refuse_old_disks(const struct policy_input *input, const struct policy_node *best, char *why,
+                             size_t size)
+{
+    const struct policy_node *ahead = find_passed_over(input);
+    uint64_t reached = input->state->galera.seqno;
+
+    if (ahead) /* whoever asked for that may know of damage, so it is not ended unasked */
+        return text_refuse(
+            why, size,
+            "the cluster had reached seqno %" PRIu64
+            ". %s has that, but is to be rebuilt; to keep its data, run: mhactl rebuild --node %s --cancel",
+            reached, ahead->name, ahead->name);
+    return text_refuse(why, size,
+                       "the cluster had reached seqno %" PRIu64 ", but the highest now is %" PRIu64
+                       ", on %s. " ACCEPT_LOSS,
+                       reached, galera_waiting(input, best)->seqno, best->name);
+}
+
 static bool holds_all_acknowledged(const struct policy_input *input, const struct policy_node *best,
                                    char *why, size_t size)
 {
@@ -175,10 +211,7 @@ static bool holds_all_acknowledged(const struct policy_input *input, const struc
     if (!best || !policy_find_node(input, record->keeper))
         return text_refuse(why, size, "the last writer is no longer a member. " ACCEPT_LOSS);
     if (galera_waiting(input, best)->seqno < record->seqno)
-        return text_refuse(why, size,
-                           "the cluster had reached seqno %" PRIu64 ", but the highest now is %" PRIu64
-                           ", on %s. " ACCEPT_LOSS,
-                           record->seqno, galera_waiting(input, best)->seqno, best->name);
+        return refuse_old_disks(input, best, why, size);
     if (!flushed)
         return text_refuse(why, size,
                            "all servers crashed while commits were not synced to disk (see "

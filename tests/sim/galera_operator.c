@@ -173,12 +173,28 @@ static bool is_hopeless(const struct cluster *cluster)
     return cluster_check_state(cluster)->galera.version ? !data && may_have_lost_data(cluster) : !all_there;
 }
 
+/* The product never ends a rebuild that an operator has asked for. */
+static void cancel_as_advised(struct cluster *cluster, const struct reading *status)
+{
+    for (unsigned i = 0; i < cluster->data_count; i++) {
+        const struct cluster_exclusion *rebuild =
+            cluster_exclusion_find(cluster_check_state(cluster), cluster->world->nodes[i].id);
+        char advice[64];
+
+        snprintf(advice, sizeof advice, "run: mhactl rebuild --node %s --cancel",
+                 cluster_host_name(cluster, i));
+        if (rebuild && rebuild->by_operator && strstr(status->summary, advice))
+            operator_cancel(cluster, i);
+    }
+}
+
 static void help(struct cluster *cluster, const struct reading *status)
 {
     if (advises_force(status) && !may_have_lost_data(cluster) && !cluster_check_state(cluster)->force.id)
         world_violate(cluster->world,
                       "I8: an operator is asked to accept a loss, though nothing is lost: %.300s",
                       status->summary);
+    cancel_as_advised(cluster, status);
     for (unsigned i = 0; i < cluster->data_count; i++)
         if (may_have_lost_data(cluster) || cluster->galera->forced || cluster->galera->at_stake ||
             !cluster->config.rejoin_auto) {

@@ -123,6 +123,19 @@ static void test_old_disks(void)
     CU_ASSERT(none_is_chosen("had reached seqno 21"));
 }
 
+static void test_only_a_rebuilt_node_has_the_view(void)
+{
+    all_stopped("b");
+    RECORD.seqno = servers[B].seqno = SEQNO + 1;
+    is_to_be_rebuilt(B);
+    CU_ASSERT(none_is_chosen("run: mhactl rebuild --node b --cancel") && !strstr(why, "failover"));
+    servers[B].seqno = SEQNO;
+    CU_ASSERT(none_is_chosen("mhactl failover --to") && !strstr(why, "--cancel"));
+    servers[B].seqno = SEQNO + 1;
+    w.state.exclusion_count = 0;
+    CU_ASSERT_EQUAL(chosen(), B);
+}
+
 static void test_lazy_commits(void)
 {
     a_serves("ab");
@@ -337,6 +350,8 @@ int main(void)
         {"the keeper is heard, and has its data", test_keeper},
         {"with several writers all are heard", test_several_writers},
         {"disks from before the recorded view do not do", test_old_disks},
+        {"a node that is to be rebuilt, and alone has the recorded view, is named",
+         test_only_a_rebuilt_node_has_the_view},
         {"lazy commits need a clean stop at the highest position", test_lazy_commits},
         {"a server without an agent is joined, and prevents a bootstrap", test_unmanaged},
         {"a bootstrap is committed first, and holds for one lease", test_bootstrap},
