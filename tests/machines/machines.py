@@ -143,6 +143,11 @@ class Machine:
     def shell(self, text):
         return self.do("sh", "-ec", text)
 
+    def secrets(self):
+        """The lines of its keys and passwords, without comments and PEM's frame, which a certificate has too."""
+        text = self.shell("cat /etc/mha4rdb/*.key /etc/mha4rdb/*.password 2>/dev/null || :")
+        return [line for line in text.splitlines() if line and not line.startswith(("#", "-----"))]
+
     def install(self, package, newest=True):
         """With mhactl, which the first release had in its package for database hosts."""
         self.shell("cd /srv/deb%d; set -- ./%s_*.deb ./mha4rdb-client_*.deb; [ -e \"$2\" ] || set -- \"$1\"; "

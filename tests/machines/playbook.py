@@ -73,8 +73,7 @@ class Playbook:
         said += "".join(host.shell("journalctl --no-pager --all") for host in running)
         assert not re.search(r"\b([0-9a-z]{4}-){6}[0-9a-z]{4}\b", said), "a code is in a log"
         for host in running:
-            secrets = re.findall(r"[\w-]{32,}", host.shell("cat /etc/mha4rdb/*.key /etc/mha4rdb/*.password 2>/dev/null || :"))
-            assert not any(secret in said for secret in secrets), "a key or a password is in a log"
+            assert not any(secret in said for secret in host.secrets()), "a key or a password is in a log"
 
     def run(self, *options, **variables):
         """The number of changes."""

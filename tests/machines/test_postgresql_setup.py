@@ -159,7 +159,7 @@ def test_one_of_several_empty_servers(hosts):
     join = invitation(db1) + option
     shown = db2.shell(join + " --dry-run")
     assert "ALTER ROLE mha4rdb" in shown and not db2.shell("find /etc/mha4rdb -type f")
-    assert not [secret for secret in db1.shell("cat /etc/mha4rdb/*.key /etc/mha4rdb/*.password").split() if secret in shown]
+    assert not [secret for secret in db1.secrets() if secret in shown]
     db2.shell(join)
     assert (db1.sql(other), db2.sql(other)) == before
     db1.port = 6000

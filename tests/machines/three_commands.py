@@ -143,7 +143,8 @@ def day_arbiter_first(day):
     """The second line before the first one; each with the first host's name for its address, and after a dry run, which changes nothing and
     shows no secret."""
     day.set_up(())
-    secrets = day.db1.shell("cat /etc/mha4rdb/*.key /etc/mha4rdb/*.password | grep -v '^#'").split()
+    secrets = day.db1.secrets()
+    expect("there are no secrets to look for", len(secrets) > 3)
     address = "192.0.2.%d" % machines.NUMBERS["db1"]
     for machine, words in ((day.arb, ["/etc/mha4rdb/arbiter.conf"]), (day.db2, ["/etc/mha4rdb/agent.conf", "CREATE USER"])):
         machine.shell("echo %s db1 >>/etc/hosts" % address)
@@ -154,7 +155,7 @@ def day_arbiter_first(day):
         expect("the dry run does not show all:\n" + shown, all(word in shown for word in words + ["systemctl enable --now"]))
         expect("the dry run shows a secret", not any(secret in shown for secret in secrets))
         day.command(machine, line)
-    expect("the arbiter has a password", day.arb.try_("grep", "-rF", *["-e" + s for s in secrets[1:]], "/etc", "/var/lib/mha4rdb").returncode == 1)
+    expect("the arbiter has a secret", day.arb.try_("grep", "-rF", *["-e" + s for s in secrets], "/etc", "/var/lib/mha4rdb").returncode == 1)
     day.write()
     day.in_sync()
     expect("not all vote: %s" % day.members(), all(n["voter"] for n in day.members().values()) and len(day.members()) == 3)
