@@ -225,6 +225,7 @@ static void test_a_host_is_named_as_it_is_dialled(void)
     CU_ASSERT_EQUAL(tls_issue(&spec, &host, &err), ERR_OK);
     CU_ASSERT(x509_describe(spec.tls.server, 0, &facts));
     CU_ASSERT_STRING_EQUAL(facts.names, "192.0.2.12 db2.lan 192.0.2.10 2001:db8::20 shop.example.com db2");
+    CU_ASSERT(x509_holds_all(spec.tls.server, own_ca.data));
     options.names.values[1] = "a,IP:192.0.2.11";
     CU_ASSERT_EQUAL(tls_load_names(&options, &spec.tls, &err), ERR_INVALID);
     text_free(&own_ca);

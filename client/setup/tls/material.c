@@ -212,6 +212,10 @@ static enum error_code take_certificate(enum error_code code, struct setup_spec 
 {
     if (code == ERR_OK)
         code = tls_check(spec, host, pem->data, file, err);
+    /* Unless the chain ends at its root, the clients of MariaDB 11.4 and later refuse a login without a password,
+     * such as root's on the socket (MDEV-34730). */
+    if (code == ERR_OK)
+        code = x509_add_issuers(pem->data, spec->tls.ca, time(NULL), pem, err);
     if (code == ERR_OK)
         code = tls_store(spec->tls.server, sizeof spec->tls.server, pem, file, err);
     if (code == ERR_OK)
