@@ -107,8 +107,8 @@ static uint64_t missing_row(const struct cluster *cluster, const struct server *
 /* Members of the sync set other than `host` that hold the transaction at `index` of its log, or acknowledged
  * it, in the start of theirs that counts. What a member acknowledged and lost with a restart may be told
  * late, by a server that was stopped meanwhile: another start of it counts for nothing until the rule is
- * changed. One whose replication was started anew by hand goes on acknowledging before that: what it holds
- * now counts, for as the member that it was it is not promoted. */
+ * changed. One whose replication was started again by hand goes on acknowledging before that: what it holds
+ * now counts, or what it acknowledged before it died, for as the member that it was it is not promoted. */
 static unsigned holders(const struct cluster *cluster, unsigned host, unsigned index)
 {
     const struct cluster_state *state = &cluster->check->state;
@@ -123,8 +123,10 @@ static unsigned holders(const struct cluster *cluster, unsigned host, unsigned i
         const struct replica *replica = &server->replicas[other->host];
         if (other->host == host)
             continue;
+        bool died_since = replica->incarnation / INCARNATION_STEP == member->incarnation / INCARNATION_STEP &&
+                          other->incarnation > replica->incarnation;
         /* Where what it received is lost by a restart, only the start that is a member counts. */
-        if ((durable || replica->incarnation == member->incarnation) && replica->count > index)
+        if ((durable || replica->incarnation == member->incarnation || died_since) && replica->count > index)
             count++;
         else if (durable || member->incarnation >= other->incarnation)
             count += check_log_has(&other->relay, uid) || check_log_has(&other->log, uid);

@@ -8,8 +8,7 @@
 
 #include "tests/sim/cluster_check.h"
 
-#define INCARNATION_STEP 1000u /* room for server_member_start */
-#define CLOSED_COMMITS_MAX 4   /* on a closed named-wait server: then all its clients wait */
+#define CLOSED_COMMITS_MAX 4 /* on a closed named-wait server: then all its clients wait */
 
 /* ---- logs ---- */
 

@@ -25,6 +25,8 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/postgres.h"
 
+#define INCARNATION_STEP 1000u /* between two starts: room for server_member_start */
+
 struct txn {
     uint32_t server; /* or timeline */
     bool committed;  /* visible; else it waits for its acknowledgements */
