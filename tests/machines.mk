@@ -29,6 +29,7 @@ machines-units: machines-ready ## what the packages do to the units of a databas
 machines-ready: test-deps $(if $(FROM),build/releases/$(FROM)/packaged) $(if $(filter mysql,$(TESTS)),servers)
 	@$(AS_ROOT) env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends $(MACHINES_PACKAGES) >/dev/null
 	@$(MAKE) --no-print-directory repository
+	@$(machines_python) tests/machines/systems.py
 
 machines-operations: machines-ready servers $(patsubst %,build/releases/%/packaged,$(wordlist 2,99,$(file <tests/cluster/upgrade/RELEASES))) ## the runbooks and other operator's tasks on such machines, with each server (TESTS= picks some, as pytest's -k does)
 	@$(AS_ROOT) env MHA_DEBIAN=$(DEBIAN) $(PYTEST) $(NO_REPEATS) -v -n $(JOBS) --timeout 1200 $(if $(TESTS),-k "$(TESTS)") tests/machines

@@ -44,7 +44,6 @@ ELECTION_S = 1
 def make_base(*releases):
     """With what today's packages need in apt's cache, and those of the earlier releases, which need other libraries."""
     systems.system("mariadb", systems.BOOTABLE + " mariadb-server mariadb-client mariadb-backup")
-    systems.build_packages()
     for debs in (DEBS, *(os.path.join(ROOT, "build", "releases", release, "build", "deb") for release in releases)):
         systems.download(BASE, "--no-install-recommends ./*.deb", debs)
 

@@ -113,7 +113,7 @@ def system(name, packages):
 
 
 def build_packages():
-    """`make deb` on the chosen release. On this machine's own, make has done that already."""
+    """`make repository` on the chosen release. On this machine's own, make has done that already."""
     if RELEASE == OWN_RELEASE:
         return
     with open(os.path.join(ROOT, "packaging", "build-packages.txt")) as f:
@@ -122,6 +122,7 @@ def build_packages():
     print("machines: building the packages on Debian %s" % RELEASE, flush=True)
     os.makedirs(BUILD, exist_ok=True)
     inside(builder, "make -C /src -j%d CFLAGS=-g0 deb" % os.cpu_count(), [(ROOT, "/src"), (BUILD, "/src/build")])
+    sh("sh", os.path.join(ROOT, "packaging/deb/repository.sh"), DEBS, REPOSITORY)
 
 
 def download(path, arguments, debs=DEBS):
@@ -129,3 +130,7 @@ def download(path, arguments, debs=DEBS):
     if not glob.glob(debs + "/*.deb"):
         raise BedError("there are no packages in %s: run `make machines`" % debs)
     inside(path, "cd /srv/deb; %s install --download-only %s" % (APT, arguments), [(debs, "/srv/deb")])
+
+
+if __name__ == "__main__":
+    build_packages()
