@@ -71,6 +71,11 @@ def start_verifying(hosts, *servers):
         host.shell("""sed -i '/^database = {/a replication_ca_file = "%s";' /etc/mha4rdb/agent.conf; systemctl restart mha4rdb-agent""" % CA)
         wait_for("the agent of %s is back" % host.name, lambda: not host.try_("mhactl", "status").returncode, 60, 0.5)
         assert "This host verifies" in host.shell("mhactl certificate")
+
+    def have_one_leader():  # a paused primary serves without one
+        leaders = {host.status()["leader"] for host in servers}
+        return len(leaders) == 1 and None not in leaders
+    wait_for("the status names a leader", have_one_leader, 30, 0.2)
     servers[0].shell("mhactl resume")
 
 
