@@ -163,12 +163,14 @@ def test_existing_cluster_gets_certificates(hosts, server):
     hosts.start_application()
     assert "nothing was changed" in db1.shell(SETUP) and CA not in files(db1) + files(db2)
     assert "give the cluster a CA" in refusal(db1, "mhactl certificate renew")
+    configuration = db2.read("/etc/mha4rdb/agent.conf")
     db2.shell(r"""sed -i -E 's/"%s([":])/"db2\1/' /etc/mha4rdb/agent.conf""" % db2.address)  # the others still dial its address
 
     spread_new_ca(db1, db2)
     assert not verifies(hosts, db1.outside(CA))
     for host in (db1, db2):
         renew(hosts, host)
+    db2.write("/etc/mha4rdb/agent.conf", configuration)  # an agent that starts with other `nodes` is a fault
     start_verifying(hosts, db2, db1)
     assert hosts.wait_redundant() is db1
     assert_verified(hosts, db1.outside(CA))
