@@ -73,7 +73,8 @@ class Playbook:
         said += "".join(host.shell("journalctl --no-pager --all") for host in running)
         assert not re.search(r"\b([0-9a-z]{4}-){6}[0-9a-z]{4}\b", said), "a code is in a log"
         for host in running:
-            assert not any(secret in said for secret in host.secrets()), "a key or a password is in a log"
+            secrets = re.findall(r"[\w-]{32,}", "\n".join(host.secrets()))  # an arbiter's key is only a part of its line
+            assert not any(secret in said for secret in secrets), "a key or a password is in a log"
 
     def run(self, *options, **variables):
         """The number of changes."""
