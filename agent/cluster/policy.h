@@ -218,8 +218,8 @@ struct policy_galera {
     uint64_t queued_us, queued_behind; /* so many others are to join first */
     uint64_t alone_us, alone_seqno;    /* it waits for garbd; the seqno of the leader's view, plus 1 */
     uint64_t rebuild_id;               /* the exclusion for which it was last started without its position */
-    uint64_t evicted_seqno;            /* of the view in which ... */
-    unsigned evicted;                  /* ... it was told to evict these members, a bit for each */
+    uint64_t evicted_seqno;            /* the view that `evicted` refers to */
+    unsigned evicted;                  /* bit mask of the members that it was told to evict */
     uint64_t taken_out_us;             /* the last time that it was stopped for holding up the others */
     uint64_t back_us;                  /* in the component again since then */
     unsigned taken_out;                /* so many times, with no long calm in between */

@@ -173,7 +173,7 @@ static bool is_hopeless(const struct cluster *cluster)
     return cluster_check_state(cluster)->galera.version ? !data && may_have_lost_data(cluster) : !all_there;
 }
 
-/* The product never ends a rebuild that an operator has asked for. */
+/* If an operator has asked for a rebuild, the product leaves it to them to cancel it. */
 static void cancel_as_advised(struct cluster *cluster, const struct reading *status)
 {
     for (unsigned i = 0; i < cluster->data_count; i++) {
