@@ -124,7 +124,7 @@ enum statement {
     STATEMENT_SESSIONS_OF,
     /* replica */
     STATEMENT_REPLICA_THREADS, /* MySQL only: the ids of its receiver, coordinator and workers */
-    STATEMENT_DUMP_THREADS,    /* MySQL only: ?1 is how the replication accounts' names begin */
+    STATEMENT_DUMP_THREADS,    /* ?1 is how the replication accounts' names begin */
     STATEMENT_RECEIVER_ID,
     STATEMENT_RECEIVER_AND_APPLIER, /* MariaDB only: their ids, 0 of one that does not run */
     STATEMENT_RECEIVER_STOP,

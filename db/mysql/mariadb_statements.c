@@ -213,6 +213,9 @@ const struct dialect_row mariadb_statements[] = {
      "SELECT ID, USER, COMMAND, COALESCE(STATE, '') FROM information_schema.PROCESSLIST "
      "WHERE USER IN (?1, 'unauthenticated user')"},
 
+    {STATEMENT_DUMP_THREADS, ANY,
+     "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' "
+     "AND LEFT(USER, CHAR_LENGTH(?1)) = ?1"},
     {STATEMENT_RECEIVER_ID, ANY, "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Slave_IO'"},
     {STATEMENT_RECEIVER_AND_APPLIER, ANY,
      "SELECT COALESCE(MAX(IF(COMMAND = 'Slave_IO', ID, 0)), 0), COALESCE(MAX(IF(COMMAND = 'Slave_SQL', ID, "

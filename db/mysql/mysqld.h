@@ -75,8 +75,6 @@ enum error_code mysqld_write_closed(struct adapter *adapter, struct error *err);
 enum error_code mysqld_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err);
 
 /* mysqld_replica.c */
-/* Those that serve the accounts by which replicas connect. */
-enum error_code mysqld_end_dump_threads(struct adapter *adapter, struct session *session, struct error *err);
 enum error_code mysqld_end_replica(struct session *session, struct error *err);
 /* sync_relay_log of a replica that stands by or has sync_received = false, in events. A number that nobody
  * else sets, so that the preflight knows it from an operator's. */

@@ -118,7 +118,7 @@ static enum error_code repair_numbering(struct adapter *adapter, struct session 
         log_error("%s", ignored.text); /* seen by the next probe */
     if (code == ERR_OK) {
         sql_pause_us(READ_THEM_US);
-        code = mysqld_end_dump_threads(adapter, session, err);
+        code = sql_end_dump_threads(adapter, session, err);
     }
     if (code == ERR_OK)
         log_warning("binary log files in use had been removed from the disk (%s), and no replica can get "

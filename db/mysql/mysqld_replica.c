@@ -34,7 +34,6 @@
 #define FOLLOW_DRAIN_US 30000000
 #define RECEIVER_STOP_TRIES 3
 #define KILL_APPLIER_US 5000000
-#define THREADS_MAX 1026 /* replica_parallel_workers, at most; their coordinator; the receiver */
 /* Four times the election timeout of the default profile. */
 #define NET_TIMEOUT_S "4"
 #define HEARTBEAT_S "1"
@@ -185,34 +184,6 @@ static enum error_code change_receiver(struct adapter *adapter, struct session *
     return start_receiver(adapter, session, STATEMENT_RECEIVER_START, target, err);
 }
 
-struct threads {
-    unsigned count;
-    unsigned long ids[THREADS_MAX];
-};
-
-static void note_thread(void *context, MYSQL_ROW row)
-{
-    struct threads *threads = context;
-
-    if (row[0] && threads->count < THREADS_MAX)
-        threads->ids[threads->count++] = strtoul(row[0], NULL, 10);
-}
-
-/* Those that the statement lists. */
-static enum error_code kill_threads(struct session *session, enum statement statement,
-                                    const char *const *arguments, struct error *err)
-{
-    struct threads threads = {.count = 0};
-    enum error_code code = session_ask_rows(session, statement, arguments, note_thread, &threads, err);
-
-    for (unsigned i = 0; i < threads.count && code == ERR_OK; i++) {
-        code = session_run(session, STATEMENT_KILL, ARGUMENTS(SPRINTF("%lu", threads.ids[i])), err);
-        if (code == ERR_REFUSED)
-            code = ERR_OK; /* it has ended with the others */
-    }
-    return code;
-}
-
 static enum error_code stop_replica(struct session *session, struct error *err)
 {
     uint64_t until_us = clock_now_us() + KILL_APPLIER_US, pause_us = 500;
@@ -220,7 +191,7 @@ static enum error_code stop_replica(struct session *session, struct error *err)
     enum error_code code = sql_replica_status(session, &status, err);
 
     while (code == ERR_OK && status.applying && clock_now_us() < until_us) {
-        code = kill_threads(session, STATEMENT_REPLICA_THREADS, NO_ARGUMENTS, err);
+        code = sql_kill_listed(session, STATEMENT_REPLICA_THREADS, NO_ARGUMENTS, err);
         sql_pause_longer(&pause_us);
         if (code == ERR_OK)
             code = sql_replica_status(session, &status, err);
@@ -234,17 +205,6 @@ enum error_code mysqld_end_replica(struct session *session, struct error *err)
 {
     TRY(stop_replica(session, err));
     return session_run(session, STATEMENT_ONLINE, NO_ARGUMENTS, err);
-}
-
-/* A server that follows has no replicas. Those that it had as a primary left silently, and their threads end
- * a heartbeat later; until then, and a second more, semi-sync is switched off slowly (mysqld_rule.c), which a
- * promotion here would wait for. */
-enum error_code mysqld_end_dump_threads(struct adapter *adapter, struct session *session, struct error *err)
-{
-    char prefix[DB_TEXT_BYTES];
-
-    db_replication_prefix(adapter->settings, prefix, sizeof prefix);
-    return kill_threads(session, STATEMENT_DUMP_THREADS, ARGUMENTS(prefix), err);
 }
 
 /* Both threads stopped: for a server that did not replicate, or not by GTID. */
@@ -373,7 +333,9 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
     if (status.configured)
         TRY(mysqld_release_replica(session, err));
     TRY(mysqld_suspend_rule(session, err));
-    TRY(mysqld_end_dump_threads(adapter, session, err));
+    /* Until those of replicas that left silently have ended, and a second more, semi-sync is switched off slowly
+     * (mysqld_rule.c), which a promotion here would wait for. */
+    TRY(sql_end_dump_threads(adapter, session, err));
     TRY(session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err));
     TRY(sql_stopped(call, err));
     if (renumbered) { /* what was received and not applied comes again */

@@ -415,6 +415,12 @@ enum sql_victims {
  * writes no more. A large transaction takes minutes for that, so clients are not waited for then. */
 enum error_code sql_end_sessions(struct adapter *adapter, struct session *session, enum sql_victims victims,
                                  uint64_t deadline_us, bool *all_dying, struct error *err);
+/* Kills the sessions whose ids the statement lists, and does not wait for them. */
+enum error_code sql_kill_listed(struct session *session, enum statement statement,
+                                const char *const *arguments, struct error *err);
+/* Kills those that serve the accounts by which replicas connect. Other readers of the log stay. */
+enum error_code sql_end_dump_threads(const struct adapter *adapter, struct session *session,
+                                     struct error *err);
 /* On a server that has just become read-only: the sessions of the record and commits connections, which write
  * to the log, are ended and seen gone. One that connects later finds the server closed, and writes
  * nothing. */

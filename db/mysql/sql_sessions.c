@@ -278,3 +278,29 @@ enum error_code sql_prepare_fence(struct adapter *adapter, struct error *err)
         TRY(session_connect(session, err)); /* the idle one was cut by somebody */
     return ERR_OK;
 }
+
+enum error_code sql_kill_listed(struct session *session, enum statement statement,
+                                const char *const *arguments, struct error *err)
+{
+    MYSQL_RES *listed;
+    MYSQL_ROW row;
+    enum error_code code = ERR_OK;
+
+    TRY(session_ask(session, statement, arguments, &listed, err));
+    while (code == ERR_OK && listed && (row = mysql_fetch_row(listed))) {
+        code = session_run(session, STATEMENT_KILL, ARGUMENTS(row[0]), err);
+        if (code == ERR_REFUSED)
+            code = ERR_OK; /* it has ended with the others */
+    }
+    mysql_free_result(listed);
+    return code;
+}
+
+enum error_code sql_end_dump_threads(const struct adapter *adapter, struct session *session,
+                                     struct error *err)
+{
+    char prefix[DB_TEXT_BYTES];
+
+    db_replication_prefix(adapter->settings, prefix, sizeof prefix);
+    return sql_kill_listed(session, STATEMENT_DUMP_THREADS, ARGUMENTS(prefix), err);
+}

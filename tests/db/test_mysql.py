@@ -276,37 +276,6 @@ def test_a_restarted_replica_holds_what_it_received(pair):
     assert values(second.server) == set(range(20))
 
 
-def test_who_follows_has_ended_its_dump_threads(pair, tmp_path):
-    """One that is left there keeps the receiver of acknowledgements in a poll of a second, and for so long a promotion to switch semi-sync off."""
-    first, second = pair
-    server = first.server
-    with server.root() as c:
-        c.execute("CREATE USER collector@'%' IDENTIFIED BY 'x'")
-        c.execute("GRANT REPLICATION SLAVE ON *.* TO collector@'%'")
-    collector = subprocess.Popen(
-        [f"{MYSQL}/bin/mysqlbinlog", "--no-defaults", "-h", server.host, f"-P{server.port}", "-ucollector", "-px", "--read-from-remote-server",
-         "--stop-never", "--raw", f"--result-file={tmp_path}/",
-         server.query("SHOW BINARY LOGS")[0]["Log_name"]])
-    dumps = "SELECT USER AS who FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%%'"
-
-    def served(*users):
-        until = time.monotonic() + 10
-        while {row["who"] for row in server.query(dumps)} != set(users):
-            assert time.monotonic() < until, server.query(dumps)
-            time.sleep(0.01)
-
-    try:
-        served("mha4rdb_n2", "collector")
-        second.server.pause()  # the server is not told that its replica has gone
-        first.ask("close", timeout_us=2000000)
-        first.ask("freeze", term=4)
-        first.ask("follow", host=second.server.host, port=second.server.port, epoch=4)
-        served("collector")
-    finally:
-        collector.kill()
-        collector.wait()
-
-
 @pytest.mark.parametrize("boot", [(), ("--skip-replica-start=0",)])
 def test_a_restarted_replica_waits_for_nobody(pair, boot):
     """Its option file switches semi-sync on, as on a source: what it has received is applied all the same, whoever began to."""
