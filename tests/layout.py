@@ -122,6 +122,12 @@ def retired_error_forms() -> list[str]:
             for path, text in texts.items() for form, pattern in RETIRED_FORMS.items() for match in re.finditer(pattern, text)]
 
 
+def struct_tags() -> list[str]:
+    """Ubuntu 22.04 and Red Hat 9 have protobuf-c 1.3, whose tags begin with an underscore."""
+    return [f"{path} names a generated type by its tag; use the typedef"
+            for path in sources("*.[ch]") if re.search(r"\b(?:struct|enum) _?Mha__", path.read_text())]
+
+
 # Terms of the field, and a constructor named after its type.
 ONE_WORD_NAMES = {"get32", "get64", "hmac", "put32", "put64", "span"}
 
@@ -222,7 +228,7 @@ def symbols_defined_twice(objects: list[pathlib.Path]) -> list[str]:
 def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
-    problems += private_renames() + health_comparisons() + risen_counts() + one_word_functions()
+    problems += private_renames() + health_comparisons() + risen_counts() + one_word_functions() + struct_tags()
     problems += retired_error_forms() + retired_words() + hand_made_quotes() + bare_paths() + own_connections()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0

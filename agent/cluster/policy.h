@@ -133,7 +133,7 @@ struct policy_input {
     const char *cannot_apply;   /* why nothing that is committed is applied here any more; NULL: all is */
     bool stopping;              /* the agent is stopping: give up what it holds, hand over, start nothing */
     const char *archived, *archive_error; /* BackupState's position and error on this host; NULL: none */
-    const struct Mha__JobsSummary *jobs;  /* of this host's queue; only for the status, otherwise NULL */
+    const Mha__JobsSummary *jobs;         /* of this host's queue; only for the status, otherwise NULL */
     const struct far_lag *far_lag;        /* likewise */
 };
 
