@@ -19,13 +19,29 @@
 #define POLL_US 20000u
 #define CHUNK_BYTES (1u << 20)    /* the smallest WAL file */
 #define SPARE_BYTES (64ull << 20) /* the agent's own log is on the same disk */
+/* Replay that was woken, and then waits for other WAL for so long, has rejected what it has. */
+#define REJECTED_US 5000000u
 
 /* ---- finding ---- */
+
+static enum error_code cannot_save(const struct rebuild_run *run, const char *why, struct error *err)
+{
+    if (run->order.discard) {
+        log_notice("as the operator chose, some of this node's errant transactions are discarded: %s", why);
+        return ERR_OK;
+    }
+    return error_set(err, ERR_REFUSED,
+                     "cannot save this node's errant transactions: %s; dump what you need, then run: "
+                     "mhactl rebuild --node %s --discard",
+                     why, run->settings->database.node);
+}
 
 /* No query shows what has not been replayed. Readers can hold replay up. */
 static enum error_code replay_received_wal(struct rebuild_run *run, struct query *own, struct error *err)
 {
     enum error_code code = ERR_OK;
+    uint64_t waited_us = 0;
+    char end[20];
 
     TRY(pg_query_probe(own, err));
     if (own->probe.drained)
@@ -45,11 +61,19 @@ static enum error_code replay_received_wal(struct rebuild_run *run, struct query
     while (code == ERR_OK && !own->probe.drained) {
         uint64_t replayed = own->probe.replayed;
 
+        if (waited_us >= REJECTED_US) {
+            lsn_format(replayed, end, sizeof end);
+            return cannot_save(run, SPRINTF("the WAL that it has received is damaged after %s", end), err);
+        }
         code = rebuild_run_pause(run, POLL_US, err);
         if (code == ERR_OK)
             code = pg_query_probe(own, err);
-        if (own->probe.replayed != replayed)
+        if (own->probe.replayed != replayed) {
             rebuild_run_lives(run);
+            waited_us = 0;
+        } else if (strcmp(own->probe.startup_waits, "RecoveryRetrieveRetryInterval") == 0) {
+            waited_us += POLL_US;
+        }
     }
     return code == ERR_TIMEOUT ? error_prefix(err, "the server does not replay its errant transactions")
                                : code;
@@ -173,18 +197,6 @@ static enum error_code read_names(struct rebuild_run *run, struct query *own, st
         add_relation(&request, &own->tail.relations[i]);
     return run_command(run, own, &request, "names", &(struct command_listener){&reading, hear_reading, NULL},
                        err);
-}
-
-static enum error_code cannot_save(const struct rebuild_run *run, const char *why, struct error *err)
-{
-    if (run->order.discard) {
-        log_notice("as the operator chose, some of this node's errant transactions are discarded: %s", why);
-        return ERR_OK;
-    }
-    return error_set(err, ERR_REFUSED,
-                     "cannot save this node's errant transactions: %s; dump what you need, put an empty, "
-                     "newly initialised server with the agent's account in its place, and try again",
-                     why);
 }
 
 enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const struct errant *errant,

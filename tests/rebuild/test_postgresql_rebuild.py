@@ -398,6 +398,28 @@ def test_what_was_received_and_not_replayed_is_set_aside(nodes):
 
 
 @full
+@pytest.mark.parametrize("damage", [b"\0", b"x"], ids=["zeros", "garbage"])
+def test_damaged_wal_is_given_up_only_by_the_operator(nodes, damage):
+    """A standby is sent zeros when its primary's pg_wal is emptied. What precedes the damage is saved."""
+    old, new, ahead = nodes(), nodes(), nodes()
+    serve(old, new, ahead)
+    new.stop_following()
+    ahead.run("SELECT pg_wal_replay_pause()")
+    old.run("INSERT INTO orders VALUES (777001)", "SELECT pg_switch_wal()", "INSERT INTO orders VALUES (777002)")
+    wait_for(lambda: ahead.server.value(f"pg_last_wal_receive_lsn() >= '{old.lsn()}'"))
+    with open(ahead.path("pg_wal", old.server.value("pg_walfile_name(pg_current_wal_flush_lsn())")), "r+b") as f:
+        f.seek(40 if damage == b"\0" else 48)  # the first record's length, or what follows it
+        f.write(damage * 64)
+    new.promote(5)
+    why = ahead.receive(new, timeout_s=30).failed()
+    assert "WAL that it has received is damaged" in why and "mhactl rebuild --node %s --discard" % ahead.name in why
+    check_untouched(ahead)
+    ahead.receive(new, discard=True).done()
+    assert "777001" in saved(ahead)
+    check_rejoins(ahead, new)
+
+
+@full
 def test_what_is_no_longer_in_the_wal_is_given_up_only_by_the_operator(nodes):
     old, new = nodes(), nodes()
     serve(old, new)
