@@ -91,7 +91,7 @@ static pid_t find_greeter(const struct sockaddr_un *address)
     return writer.pid;
 }
 
-enum server_listening server_process_locate(const char *socket_path, pid_t *pid)
+static enum server_listening try_socket(const char *socket_path, pid_t *pid)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct ucred peer;
@@ -117,6 +117,14 @@ enum server_listening server_process_locate(const char *socket_path, pid_t *pid)
     }
     close(fd);
     return listening;
+}
+
+enum server_listening server_process_locate(const char *socket_path, pid_t *pid)
+{
+    enum server_listening listening = try_socket(socket_path, pid);
+
+    /* A server that is starting may have begun to listen just after the connection was refused. */
+    return listening == SERVER_UNREACHABLE ? try_socket(socket_path, pid) : listening;
 }
 
 /* proc_pid_status(5). A process gives back its memory before it closes its files, and has no VmSize then;

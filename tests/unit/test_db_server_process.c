@@ -65,6 +65,36 @@ static void test_own_socket(void)
     CU_ASSERT_EQUAL(pid, 0);
 }
 
+static void test_removed_socket_file(void)
+{
+    pid_t pid;
+    int fd = listen_there();
+
+    unlink(path);
+    CU_ASSERT_EQUAL(server_process_locate(path, &pid), SERVER_UNREACHABLE);
+    close(fd);
+}
+
+static void test_server_that_begins_to_listen_meanwhile(void)
+{
+    for (int round = 0; round < 100; round++) {
+        enum server_listening listening;
+        pid_t server = fork(), pid;
+
+        if (server == 0) {
+            if (listen_there() >= 0)
+                pause();
+            _exit(1);
+        }
+        do
+            listening = server_process_locate(path, &pid);
+        while (listening == SERVER_SILENT && waitpid(server, NULL, WNOHANG) == 0);
+        kill(server, SIGKILL);
+        waitpid(server, NULL, 0);
+        CU_ASSERT_EQUAL_FATAL(listening, SERVER_LISTENS);
+    }
+}
+
 /* As the first process of its namespace, which systemd is on a host. The number of what failed. */
 static int be_init(void)
 {
@@ -118,6 +148,8 @@ int main(void)
         return 1;
     suite = CU_add_suite("server's process", set_up, tear_down);
     CU_ADD_TEST(suite, test_own_socket);
+    CU_ADD_TEST(suite, test_removed_socket_file);
+    CU_ADD_TEST(suite, test_server_that_begins_to_listen_meanwhile);
     CU_ADD_TEST(suite, test_socket_that_init_opened);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
