@@ -57,11 +57,18 @@ class Clients:
             thread.join(15)
 
 
+def begin_without_other_writers(cluster):
+    """One commit waits for the replica, and the rest queue behind it. If that one were the bed's, no cancel would reach the wait."""
+    primary = cluster.begin(writer=False)
+    cluster.watch_down(primary)
+    return primary
+
+
 @pytest.mark.parametrize("kind", ["mariadb", pytest.param("mysql", marks=pytest.mark.full)])
 def test_timeouts_during_a_cut(make_cluster, kind):
     """The clients still reach the old primary for as long as its lease lasts, which is many of their timeouts."""
     cluster = make_cluster(kind=kind, profile="wan", database_extra="    probe_timeout_ms = 4000;\n")
-    old = cluster.begin()
+    old = begin_without_other_writers(cluster)
     clients = Clients(cluster, 8, 0.5)
     try:
         wait_for("they write", lambda: len(clients.told) > 50, 60)
@@ -73,6 +80,7 @@ def test_timeouts_during_a_cut(make_cluster, kind):
     assert clients.told - kept == set()
     assert clients.cancelled - kept, "no waiting commit was cancelled"
     assert "no replica had acknowledged" not in old.host.log("agent")
+    cluster.watch_up(old)
     cluster.switch.unblock()
     cluster.wait_in_sync(120)
     assert cluster.judge() == []
@@ -80,7 +88,7 @@ def test_timeouts_during_a_cut(make_cluster, kind):
 
 def begin_without_guard(make_cluster):
     cluster = make_cluster(kind="mariadb", profile="wan", database_extra="    probe_timeout_ms = 4000;\n", server_extra=WITHOUT_GUARD)
-    old = cluster.begin(writer=False)
+    old = begin_without_other_writers(cluster)
     clients = Clients(cluster, 8, 0.5)
     wait_for("they write", lambda: len(clients.told) > 50, 60)
     return cluster, old, clients
