@@ -84,10 +84,14 @@ bool stalls_are_excused(const struct stalls *stalls, uint64_t now_us)
 
 /* ---- tracking ---- */
 
+static bool is_term_open(const struct policy_input *input)
+{
+    return input->state->primary.opened && input->state->primary.epoch == input->raft->term;
+}
+
 static bool has_primary(const struct policy_input *input)
 {
-    return input->raft->leader && input->state->primary.opened &&
-           input->state->primary.epoch == input->raft->term;
+    return input->raft->leader && is_term_open(input);
 }
 
 /* POLICY_NODES_MAX: it has no place. */
@@ -168,7 +172,8 @@ void stalls_track(struct stalls *stalls, const struct policy_input *input)
 {
     if (!stalls->excused_until_us || is_cluster_at_work(input))
         stalls->excused_until_us = input->now_us + STALLS_SETTLE_US;
-    recurrence_note_event(&stalls->elections, !has_primary(input) || stalls->term != input->raft->term,
+    /* That this member does not hear the leader may be its own trouble. A lost leader shows in the next term. */
+    recurrence_note_event(&stalls->elections, !is_term_open(input) || stalls->term != input->raft->term,
                           stalls_are_excused(stalls, input->now_us), input->now_us);
     stalls->term = input->raft->term;
     for (unsigned i = 0; i < POLICY_NODES_MAX; i++)

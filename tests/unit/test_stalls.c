@@ -158,6 +158,18 @@ static void test_planned_work_does_not_count(void)
     }
 }
 
+static void leader_is_not_heard(bool begins)
+{
+    w.raft.leader = begins ? 0 : A;
+}
+
+static void test_a_member_that_misses_the_leader_does_not_blame_it(void)
+{
+    begin();
+    repeat(leader_is_not_heard, 8, 5000);
+    CU_ASSERT_STRING_EQUAL(said(), "");
+}
+
 static void test_a_fault_that_flickers_is_one_episode(void)
 {
     begin();
@@ -395,6 +407,8 @@ int main(void)
         {"rare or single stalls are no fault", test_rare_or_single_stalls_are_no_fault},
         {"each kind adds up", test_each_kind_adds_up},
         {"planned work does not count", test_planned_work_does_not_count},
+        {"a member that misses the leader does not blame it",
+         test_a_member_that_misses_the_leader_does_not_blame_it},
         {"a fault that flickers is one episode", test_a_fault_that_flickers_is_one_episode},
         {"it is shown while the server is down", test_it_is_shown_while_the_server_is_down},
         {"a finding that comes and goes", test_a_finding_that_comes_and_goes},
