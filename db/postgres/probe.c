@@ -16,6 +16,7 @@
 #define STARTING_PROBES 3
 #define STARTING_PAUSE_US 2000
 #define SCHEMA_RETRY_US 10000000
+#define RECORD_BYTES_MAX 0x3fffffff /* MaxAllocSize: the server cannot read a WAL record beyond it */
 
 #define CONSTANTS                                                                                        \
     "SELECT current_setting('server_version'), current_setting('data_directory'), s.system_identifier, " \
@@ -216,7 +217,8 @@ static enum error_code find_way(struct pg_session *session, struct pg_known *kno
 }
 
 /* What was received may end within a record, which is then nothing. Only the record's length tells that: a
- * startup process that waits may just as well not have woken up yet. */
+ * startup process that waits may just as well not have woken up yet. A length that no record has is damage, and
+ * commits may follow it. */
 static enum error_code find_end(struct pg_session *session, const struct pg_known *known,
                                 struct pg_probe *out, struct error *err)
 {
@@ -232,9 +234,9 @@ static enum error_code find_end(struct pg_session *session, const struct pg_know
     if (code == ERR_OK && !out->drained && !out->has_receiver) {
         if (begin + 4 <= out->received)
             code = read_word(session, known, timeline_at(&out->history, begin + 1), begin, &word, err);
-        out->drained =
-            begin + 4 > out->received || (word > 0 && wal_record_end(begin, (uint32_t)word, known->page_bytes,
-                                                                     known->segment_bytes) > out->received);
+        out->drained = begin + 4 > out->received || (word > 0 && word <= RECORD_BYTES_MAX &&
+                                                     wal_record_end(begin, (uint32_t)word, known->page_bytes,
+                                                                    known->segment_bytes) > out->received);
     }
     if (out->drained) {
         out->received = out->replayed;

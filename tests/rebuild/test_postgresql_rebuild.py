@@ -398,8 +398,8 @@ def test_what_was_received_and_not_replayed_is_set_aside(nodes):
 
 
 @full
-@pytest.mark.parametrize("damage", [b"\0", b"x"], ids=["zeros", "garbage"])
-def test_damaged_wal_is_given_up_only_by_the_operator(nodes, damage):
+@pytest.mark.parametrize("offset, damage", [(40, b"\0"), (40, b"x"), (48, b"x")], ids=["zeros", "length", "contents"])
+def test_damaged_wal_is_given_up_only_by_the_operator(nodes, offset, damage):
     """A standby is sent zeros when its primary's pg_wal is emptied. What precedes the damage is saved."""
     old, new, ahead = nodes(), nodes(), nodes()
     serve(old, new, ahead)
@@ -408,7 +408,7 @@ def test_damaged_wal_is_given_up_only_by_the_operator(nodes, damage):
     old.run("INSERT INTO orders VALUES (777001)", "SELECT pg_switch_wal()", "INSERT INTO orders VALUES (777002)")
     wait_for(lambda: ahead.server.value(f"pg_last_wal_receive_lsn() >= '{old.lsn()}'"))
     with open(ahead.path("pg_wal", old.server.value("pg_walfile_name(pg_current_wal_flush_lsn())")), "r+b") as f:
-        f.seek(40 if damage == b"\0" else 48)  # the first record's length, or what follows it
+        f.seek(offset)  # the first record begins at 40, with its length
         f.write(damage * 64)
     new.promote(5)
     why = ahead.receive(new, timeout_s=30).failed()
