@@ -73,6 +73,9 @@ def test_timeouts_during_a_cut(make_cluster, kind):
     try:
         wait_for("they write", lambda: len(clients.told) > 50, 60)
         cluster.switch.block_all([way for n in cluster.nodes.values() if n is not old for way in ((old.host, n.host), (n.host, old.host))])
+        before = len(clients.cancelled)
+        wait_for("a waiting commit is cancelled", lambda: len(clients.cancelled) > before, 10)
+        cluster.watch_up(old)  # for the judgement of two writers
         new = cluster.wait_primary(60, but=old)
     finally:
         clients.end()
@@ -80,7 +83,6 @@ def test_timeouts_during_a_cut(make_cluster, kind):
     assert clients.told - kept == set()
     assert clients.cancelled - kept, "no waiting commit was cancelled"
     assert "no replica had acknowledged" not in old.host.log("agent")
-    cluster.watch_up(old)
     cluster.switch.unblock()
     cluster.wait_in_sync(120)
     assert cluster.judge() == []
