@@ -375,8 +375,8 @@ enum error_code mariadb_follow(struct adapter *adapter, struct adapter_call *cal
         log_notice("its relay log is damaged, and nothing in it is needed: fetching it again");
     else if (well)
         return start_applier(adapter, session, &status, err);
-    /* A former primary: its shutdown would wait for a dump thread that writes to a replica which was cut off. Before
-     * the rule changes, as that frees one that gets stuck while it ends (STATEMENT_SENDERS_STUCK). */
+    /* A former primary: its shutdown would wait for a dump thread that writes to a replica which was cut off. This
+     * comes before the change of the rule, which frees a thread that gets stuck as it ends (STATEMENT_SENDERS_STUCK). */
     if (!status.configured)
         TRY(sql_end_dump_threads(adapter, session, err));
     TRY(set_up_replica(session, err));

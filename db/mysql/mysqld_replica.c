@@ -333,8 +333,8 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
     if (status.configured)
         TRY(mysqld_release_replica(session, err));
     TRY(mysqld_suspend_rule(session, err));
-    /* Until those of replicas that left silently have ended, and a second more, semi-sync is switched off slowly
-     * (mysqld_rule.c), which a promotion here would wait for. */
+    /* The dump threads of replicas that left silently make it slow to switch semi-sync off (mysqld_rule.c), and a
+     * promotion here would wait for that. */
     TRY(sql_end_dump_threads(adapter, session, err));
     TRY(session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err));
     TRY(sql_stopped(call, err));

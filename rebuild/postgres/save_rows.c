@@ -19,7 +19,7 @@
 #define POLL_US 20000u
 #define CHUNK_BYTES (1u << 20)    /* the smallest WAL file */
 #define SPARE_BYTES (64ull << 20) /* the agent's own log is on the same disk */
-/* Replay that was woken, and then waits for other WAL for so long, has rejected what it has. */
+/* Replay that was woken, and then waits for other WAL for this long, has rejected what it has. */
 #define REJECTED_US 5000000u
 
 /* ---- finding ---- */

@@ -22,7 +22,7 @@ def step_down(worker):
 
 
 def test_who_follows_has_ended_its_dump_threads(pair, kind, tmp_path):
-    """On MySQL one that is left keeps the receiver of acknowledgements in a poll of a second, and for so long a promotion."""
+    """On MySQL one that is left keeps the receiver of acknowledgements in a one-second poll, which delays a promotion."""
     first, second = pair
     server = first.server
     with server.root() as c:

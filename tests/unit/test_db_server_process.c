@@ -81,6 +81,7 @@ static void test_server_that_begins_to_listen_meanwhile(void)
         enum server_listening listening;
         pid_t server = fork(), pid;
 
+        CU_ASSERT_FATAL(server >= 0);
         if (server == 0) {
             if (listen_there() >= 0)
                 pause();
