@@ -1,4 +1,4 @@
-"""What a primary still has of its replicas when it is told to follow."""
+"""A former primary ends the dump threads of its replicas when it begins to follow."""
 
 import subprocess
 
@@ -51,4 +51,4 @@ def test_a_former_primary_shuts_down_at_once(pair):
     for row in range(32):  # more than both ends of the connection hold
         first.server.query("INSERT INTO shop.wide VALUES (%s, %s)", row, "x" * (1 << 20))
     step_down(first)
-    first.server.stop()
+    first.server.stop()  # fails after 20 s
