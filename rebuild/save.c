@@ -83,6 +83,9 @@ static enum error_code write_readme(struct rebuild_run *run, const struct save_p
              run->settings->group.node, run->settings->group.cluster, run->order.donor,
              run->order.reason[0] ? "Why: " : "", run->order.reason, run->order.reason[0] ? "\n" : "",
              parts->transactions, what, theirs[0] ? theirs : "nothing");
+    if (parts->incomplete[0])
+        text_add(&text, "\nThis folder is incomplete: %s. The rest was given up with --discard.\n",
+                 parts->incomplete);
     run->kind->explain_errant(&text, parts, errant);
     text_add(&text, "You can remove this folder once it is no longer needed.\n");
     code =
@@ -121,7 +124,7 @@ enum error_code save_errant(struct rebuild_run *run, struct query *own, const st
                             const char *theirs, char folder[SAVE_PATH_BYTES], struct error *err)
 {
     struct save_place place = {.events_fd = -1, .log_fd = -1};
-    struct save_parts parts;
+    struct save_parts parts = {0};
     uint64_t found = 0;
     struct rebuild_line saved = {.verb = REBUILD_SAVED, .path = place.shown};
     enum error_code code = run->kind->find_errant(run, own, errant, &parts, err);

@@ -38,9 +38,10 @@ struct save_parts {
     struct save_part *list; /* freed by the caller */
     unsigned count;
     uint64_t transactions;
-    bool nothing;      /* of any user's: no folder is made */
-    bool raw;          /* saved as the log has them, not as statements */
-    struct query *own; /* for a kind that reads them by that session */
+    bool nothing;         /* of any user's: no folder is made */
+    bool raw;             /* saved as the log has them, not as statements */
+    char incomplete[160]; /* why some could not be saved, and were discarded; "": all are */
+    struct query *own;    /* for a kind that reads them by that session */
 };
 
 /* Reads this server's log. `theirs`, what the donor held, is for the README. ERR_REFUSED: the log does not

@@ -111,8 +111,8 @@ static void view_rule(const struct pg_probe *probe, const struct pg_memory *memo
 static void view_standby(const struct pg_known *known, const struct pg_probe *probe, struct pg_memory *memory,
                          struct probe_result *probed)
 {
-    struct error target;
-    bool has_target = pg_refuse_recovery_target(known, &target) != ERR_OK;
+    struct error obstacle;
+    bool cannot_replay = pg_refuse_unreplayable(known, probe, &obstacle) != ERR_OK;
     char host[DB_TEXT_BYTES];
     unsigned port;
 
@@ -121,7 +121,7 @@ static void view_standby(const struct pg_known *known, const struct pg_probe *pr
         ip_host_print_port(host, port, probed->source, sizeof probed->source);
     probed->receiver_stopped = !probed->has_source && !probe->has_receiver;
     probed->receiving = probed->acknowledging = probe->streams;
-    probed->applying = !probe->paused && !has_target;
+    probed->applying = !probe->paused && !cannot_replay;
     probed->received_log = probe->received;
     probed->applied_log = probe->replayed;
     probed->lag_ms = probe->lag_ms;
@@ -130,9 +130,9 @@ static void view_standby(const struct pg_known *known, const struct pg_probe *pr
         probe->received != memory->trouble_received)
         memory->receiver_trouble = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
     memory->trouble_received = probe->received;
-    if (has_target) {
+    if (cannot_replay) {
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
-        memcpy(probed->trouble, target.text, sizeof probed->trouble);
+        memcpy(probed->trouble, obstacle.text, sizeof probed->trouble);
     } else if (memory->receiver_trouble != MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
         probed->trouble_kind = memory->receiver_trouble;
         memcpy(probed->trouble, memory->receiver_text, sizeof probed->trouble);

@@ -174,6 +174,9 @@ enum error_code pg_maintain_receiver(struct adapter *adapter, const struct pg_pr
 /* ERR_REFUSED, with the remedy: this standby has a recovery target. Resuming replay there ends recovery,
  * without what was received since; a promotion before it makes the server crash. */
 enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct error *err);
+/* The same, also for damaged WAL: it will not replay all that it has received. */
+enum error_code pg_refuse_unreplayable(const struct pg_known *known, const struct pg_probe *probe,
+                                       struct error *err);
 /* false: none. */
 bool pg_source_of(const char *conninfo, char host[DB_TEXT_BYTES], unsigned *port);
 

@@ -44,6 +44,21 @@ enum error_code pg_refuse_recovery_target(const struct pg_known *known, struct e
                                 name, name);
 }
 
+enum error_code pg_refuse_unreplayable(const struct pg_known *known, const struct pg_probe *probe,
+                                       struct error *err)
+{
+    char end[20];
+
+    TRY(pg_refuse_recovery_target(known, err));
+    if (!probe->damaged)
+        return ERR_OK;
+    lsn_format(probe->replayed, end, sizeof end);
+    return error_set(
+        err, ERR_REFUSED,
+        "its WAL is damaged after %s; if no other node returns, restart its server to give up what follows",
+        end);
+}
+
 /* Never with a recovery target. */
 static enum error_code resume_replay(struct adapter *adapter, const struct pg_probe *probe, struct error *err)
 {
@@ -98,7 +113,7 @@ enum error_code pg_drain(struct adapter *adapter, struct adapter_call *call, str
         code = pg_set(session, "recovery_min_apply_delay", "0", err);
     }
     while (code == ERR_OK && !probe.drained && (code = resume_replay(adapter, &probe, err)) == ERR_OK) {
-        if ((code = pg_refuse_recovery_target(&adapter->known[CONN_OPS], err)) != ERR_OK)
+        if ((code = pg_refuse_unreplayable(&adapter->known[CONN_OPS], &probe, err)) != ERR_OK)
             break;
         if (probe.replayed != replayed) {
             replayed = probe.replayed;

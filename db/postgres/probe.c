@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/clock.h"
 #include "common/base/text.h"
@@ -16,6 +17,8 @@
 #define STARTING_PROBES 3
 #define STARTING_PAUSE_US 2000
 #define SCHEMA_RETRY_US 10000000
+#define REJECTED_US 3000000     /* beyond wal_retrieve_retry_interval */
+#define REJECTED_STEP_US 500000 /* of a longer gap between two probes, the server may have stood still too */
 #define RECORD_BYTES_MAX 0x3fffffff /* MaxAllocSize: the server cannot read a WAL record beyond it */
 
 #define CONSTANTS                                                                                        \
@@ -35,6 +38,7 @@
     "CASE WHEN a.replays THEN pg_get_wal_replay_pause_state() <> 'not paused' END, "                        \
     "greatest(0, extract(epoch FROM clock_timestamp() - pg_last_xact_replay_timestamp()) * 1000)::bigint, " \
     "(extract(epoch FROM current_setting('recovery_min_apply_delay')::interval) * 1000)::bigint, "          \
+    "(extract(epoch FROM current_setting('wal_retrieve_retry_interval')::interval) * 1000)::bigint, "       \
     "current_setting('primary_conninfo'), current_setting('primary_slot_name'), "                           \
     "current_setting('synchronous_standby_names'), current_setting('fsync')::boolean, w.count, "            \
     "w.flushed, " has_file " "                                                                              \
@@ -58,6 +62,7 @@ enum {
     PAUSED,
     LAG_MS,
     DELAY_MS,
+    RETRY_MS,
     CONNINFO,
     SLOT,
     STANDBY_NAMES,
@@ -245,6 +250,23 @@ static enum error_code find_end(struct pg_session *session, const struct pg_know
     return code;
 }
 
+/* No function tells of a record that replay rejects. It reads its own WAL again after each of its pauses, so it
+ * has done that if it pauses at one position for longer than one of them lasts. */
+static void find_damage(struct pg_known *known, struct pg_probe *out)
+{
+    uint64_t now_us = clock_now_us();
+
+    if (out->drained || out->has_receiver || out->conninfo[0] || out->replayed != known->rejected_at)
+        known->rejected_us = known->rejected_seen_us = 0;
+    known->rejected_at = out->replayed;
+    if (strcmp(out->startup_waits, "RecoveryRetrieveRetryInterval") == 0) {
+        if (known->rejected_seen_us)
+            known->rejected_us += MIN(now_us - known->rejected_seen_us, REJECTED_STEP_US);
+        known->rejected_seen_us = now_us;
+    }
+    out->damaged = known->rejected_us >= out->retry_ms * 1000 + REJECTED_US;
+}
+
 /* ---- one probe ---- */
 
 /* `flushed`: the standbys' positions, the highest first. */
@@ -274,6 +296,7 @@ static void take_row(const PGresult *row, struct pg_known *known, struct pg_prob
         .syncs = is_true(row, SYNCS),
         .lag_ms = number_at(row, LAG_MS),
         .delay_ms = number_at(row, DELAY_MS),
+        .retry_ms = number_at(row, RETRY_MS),
         .synchronous_standbys = (unsigned)number_at(row, SYNCHRONOUS),
         .waiting_commits = (unsigned)number_at(row, WAITING),
     };
@@ -339,6 +362,8 @@ static enum error_code probe_server(struct pg_session *session, struct pg_known 
         !unread)
         code = pg_number(session, IS_EMPTY, NULL, &empty, err);
     out->empty = empty;
+    if (code == ERR_OK)
+        find_damage(known, out);
     return code;
 }
 

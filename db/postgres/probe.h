@@ -28,6 +28,8 @@ struct pg_known {
     bool has_timelines;              /* of this start of the server */
     uint64_t schema_retry_us;        /* until then it probes without the schema mha4rdb; 0: with it */
     bool caught_up;                  /* a standby has replayed all that it had at its start */
+    /* Replay has been asking for other WAL at this position: for how long, and when that was last seen. */
+    uint64_t rejected_at, rejected_us, rejected_seen_us;
 };
 
 struct pg_probe {
@@ -39,10 +41,12 @@ struct pg_probe {
      * has flushed. */
     uint64_t replayed, received;
     bool drained;
+    /* It has no source, and replay rejects what was received after `replayed`. That takes seconds of probes. */
+    bool damaged;
     struct timeline_history history; /* the way that it is on */
     char startup_waits[64];          /* wait_event of the process that replays; "": none */
     bool paused, has_receiver, streams;
-    uint64_t lag_ms, delay_ms;
+    uint64_t lag_ms, delay_ms, retry_ms;
     char conninfo[PG_SETTING_BYTES], slot[DB_NODE_BYTES], standby_names[PG_SETTING_BYTES];
     bool syncs; /* fsync is on */
     unsigned synchronous_standbys, waiting_commits;

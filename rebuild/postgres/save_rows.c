@@ -19,15 +19,16 @@
 #define POLL_US 20000u
 #define CHUNK_BYTES (1u << 20)    /* the smallest WAL file */
 #define SPARE_BYTES (64ull << 20) /* the agent's own log is on the same disk */
-/* Replay that was woken, and then waits for other WAL for this long, has rejected what it has. */
-#define REJECTED_US 5000000u
 
 /* ---- finding ---- */
 
-static enum error_code cannot_save(const struct rebuild_run *run, const char *why, struct error *err)
+static enum error_code cannot_save(const struct rebuild_run *run, struct save_parts *parts, const char *why,
+                                   struct error *err)
 {
     if (run->order.discard) {
         log_notice("as the operator chose, some of this node's errant transactions are discarded: %s", why);
+        text_append(parts->incomplete, sizeof parts->incomplete, "%s%s", parts->incomplete[0] ? ", and " : "",
+                    why);
         return ERR_OK;
     }
     return error_set(err, ERR_REFUSED,
@@ -37,10 +38,11 @@ static enum error_code cannot_save(const struct rebuild_run *run, const char *wh
 }
 
 /* No query shows what has not been replayed. Readers can hold replay up. */
-static enum error_code replay_received_wal(struct rebuild_run *run, struct query *own, struct error *err)
+static enum error_code replay_received_wal(struct rebuild_run *run, struct save_parts *parts,
+                                           struct error *err)
 {
+    struct query *own = parts->own;
     enum error_code code = ERR_OK;
-    uint64_t waited_us = 0;
     char end[20];
 
     TRY(pg_query_probe(own, err));
@@ -61,19 +63,16 @@ static enum error_code replay_received_wal(struct rebuild_run *run, struct query
     while (code == ERR_OK && !own->probe.drained) {
         uint64_t replayed = own->probe.replayed;
 
-        if (waited_us >= REJECTED_US) {
+        if (own->probe.damaged) {
             lsn_format(replayed, end, sizeof end);
-            return cannot_save(run, SPRINTF("the WAL that it has received is damaged after %s", end), err);
+            return cannot_save(run, parts, SPRINTF("the WAL that it has received is damaged after %s", end),
+                               err);
         }
         code = rebuild_run_pause(run, POLL_US, err);
         if (code == ERR_OK)
             code = pg_query_probe(own, err);
-        if (own->probe.replayed != replayed) {
+        if (own->probe.replayed != replayed)
             rebuild_run_lives(run);
-            waited_us = 0;
-        } else if (strcmp(own->probe.startup_waits, "RecoveryRetrieveRetryInterval") == 0) {
-            waited_us += POLL_US;
-        }
     }
     return code == ERR_TIMEOUT ? error_prefix(err, "the server does not replay its errant transactions")
                                : code;
@@ -209,19 +208,20 @@ enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const
     *parts = (struct save_parts){.own = own, .nothing = true};
     if (fork == 0) /* foreign data, which the operator has given up */
         return ERR_OK;
-    TRY(replay_received_wal(run, own, err));
+    TRY(replay_received_wal(run, parts, err));
     if (own->probe.replayed <= fork)
         return ERR_OK;
     code = find_oldest(own, &oldest, err);
     if (code == ERR_OK && oldest > fork)
-        return cannot_save(run, "its WAL from the fork on has been removed", err);
+        return cannot_save(run, parts, "its WAL from the fork on has been removed", err);
     if (code == ERR_OK)
         code = read_records(run, own, fork, tail_see_end, err);
     tail_ends_seen(tail);
     if (code == ERR_OK && tail->xid_count > 0) {
         code = read_changes(run, own, fork, oldest, err);
         if (code == ERR_OK && !tail->far_enough)
-            code = cannot_save(run, "one of those transactions may have begun before its oldest WAL", err);
+            code = cannot_save(run, parts, "one of those transactions may have begun before its oldest WAL",
+                               err);
     }
     if (code == ERR_OK && tail->relation_count > 0)
         code = read_names(run, own, err);

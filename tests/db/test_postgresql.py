@@ -151,6 +151,30 @@ def test_a_frozen_standby_acknowledges_nothing_though_its_replay_stands_still(pa
     assert second.server.orders() == {1} and not writer.told
 
 
+@pytest.mark.parametrize("offset, damage", [pytest.param(40, b"x", id="length"), pytest.param(48, b"x", id="contents", marks=pytest.mark.full)])
+def test_a_standby_with_damaged_wal_says_so_and_is_not_drained(pair, offset, damage):
+    """Acknowledged commits lie behind the damage, so only the operator may give them up."""
+    first, second = pair
+    second.server.alter("wal_retrieve_retry_interval", "100ms")
+    second.server.query("SELECT pg_wal_replay_pause()")
+    for statement, user in (("INSERT INTO orders VALUES (1)", "app"), ("SELECT pg_switch_wal()", "postgres"), ("INSERT INTO orders VALUES (2)", "app")):
+        first.server.query(statement, user)
+    with open(pathlib.Path(second.server.data, "pg_wal", first.server.value("pg_walfile_name(pg_current_wal_flush_lsn())")), "r+b") as f:
+        f.seek(offset)  # the first record begins at 40, with its length
+        f.write(damage * 64)
+    first.server.kill()
+    second.ask("freeze", term=4)
+    with pytest.raises(Refused, match="its WAL is damaged after"):
+        second.ask("drain", timeout=20)
+    seen = second.wait(lambda o: "restart its server to give up what follows" in o["trouble"])
+    assert not seen["drained"] and not seen["applying"] and seen["received"] != seen["executed"]
+    second.server.stop()
+    second.server.start()
+    second.up()
+    take_over(second, 5)
+    assert second.server.orders() == {1}
+
+
 def test_a_switchover_under_load_loses_nothing_and_the_old_primary_follows_as_it_is(pair):
     first, second = pair
     writer = Writer(first.server, itertools.count())

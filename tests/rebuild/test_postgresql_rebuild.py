@@ -415,7 +415,7 @@ def test_damaged_wal_is_given_up_only_by_the_operator(nodes, offset, damage):
     assert "WAL that it has received is damaged" in why and "mhactl rebuild --node %s --discard" % ahead.name in why
     check_untouched(ahead)
     ahead.receive(new, discard=True).done()
-    assert "777001" in saved(ahead)
+    assert "777001" in saved(ahead) and "This folder is incomplete: the WAL that it has received is damaged" in saved(ahead, "README")
     check_rejoins(ahead, new)
 
 
