@@ -240,6 +240,15 @@ def test_writer_measures_a_pause_as_it_is(pair):
     wait_for("a pause of its own length", measured_as_it_is, timeout_s=5)
 
 
+@pytest.mark.full
+@on_postgresql
+def test_writer_gets_in_where_every_login_is_slow(pair):
+    """As on a server that is busy with the logins that the writer itself has given up."""
+    pair.one.query("ALTER SYSTEM SET pre_auth_delay = 1", "SELECT pg_reload_conf()")
+    pair.take(pair.hosts[0])
+    pair.write_some()
+
+
 def test_a_client_hears_each_kind_of_answer(pair):
     loop = wire.Loop()
 

@@ -12,7 +12,7 @@ a statement that is not answered within SLOW_MS keeps waiting, but attempts begi
 acknowledgement counts, on whatever session it comes.
 
 Only a login that the server has begun to answer holds the next attempt back, for 50 ms at most: PostgreSQL needs more than 10 ms for one, and
-would never catch up.
+would never catch up. And while logins time out, the oldest is kept: those that were given up can keep a busy server from finishing any in time.
 """
 
 import os
@@ -29,6 +29,7 @@ MS = 1_000_000
 ATTEMPT_EVERY = 10 * MS
 CONNECT_LIMIT = 100 * MS
 LOGIN_LIMIT = 300 * MS
+KEPT_LOGIN_LIMIT = 3000 * MS
 LOGIN_ALONE = 50 * MS
 SLOW_MS = 100
 WAITING_MAX = 8            # statements that wait for an answer at once
@@ -101,13 +102,14 @@ class Writer:
                 self.drop(other, "not needed")
 
     def overdue(self, now):
+        oldest_login = next((s for s in self.sessions if s.state == "login"), None)
         for session in list(self.sessions):
             age = now - session.begun_ns
             if session.state == "closed":  # by a statement that could not be sent
                 self.drop(session, session.why)
             elif session.state == "connecting" and age > CONNECT_LIMIT:
                 self.drop(session, "connect timed out")
-            elif session.state == "login" and age > LOGIN_LIMIT:
+            elif session.state == "login" and age > (KEPT_LOGIN_LIMIT if session is oldest_login else LOGIN_LIMIT):
                 self.drop(session, "login timed out")
             elif session.state == "busy" and now - session.sent_ns > WAITING_LIMIT:
                 self.drop(session, "no answer")
