@@ -43,6 +43,8 @@ def make_cluster(request, run):
             differences = cluster.differences()
             assert not differences, "\n".join(differences)
         if standstill.suspected(request.node):
+            for disk in filter(None, (n.disk for n in cluster.data)):  # the test has failed before it could
+                disk.thaw()
             harm = cluster.harm(rejoined=all(n.host.pid for n in cluster.data))
             assert not harm, "\n".join(harm)
 
