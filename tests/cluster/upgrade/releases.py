@@ -91,12 +91,13 @@ class Running:
         self.cluster = cluster
         self.started = {(n, d): n.host.status(d) for n in cluster.nodes.values() for d in n.daemons}
 
-    def restart(self, node, daemons=None):
+    def restart(self, node, daemons=None, while_stopped=lambda: None):
         """As an operator does once the packages are there."""
         daemons = daemons or node.daemons
         self.check()
         for daemon in reversed(daemons):
             node.host.stop(daemon)
+        while_stopped()
         for daemon in daemons:
             node.host.start(daemon)
             self.started[node, daemon] = node.host.status(daemon)

@@ -4,6 +4,7 @@ import pytest
 
 from bed import wire
 from bed.host import wait_for
+from bed.server import REPLICATION_PASSWORD
 from releases import RELEASES, RELEASES_AND_KINDS, TODAY, Running, back, calm, database_dies, felt_ms, hand_over, newest_level, packages, wait_level
 from steps import ELECTION_MS, no_primary_for
 
@@ -14,6 +15,11 @@ pytestmark = pytest.mark.full
 @pytest.mark.parametrize("release, kind", RELEASES_AND_KINDS)
 def test_back_before_all_are_upgraded(cluster_of, release, form, kind):
     """The new one has been the primary, and so has written to the log that all share."""
+    def store_password(node):
+        """As docs/upgrades.md says."""
+        if kind == "mysql" and not node.arbiter:
+            node.server.query("STOP REPLICA IO_THREAD", "CHANGE REPLICATION SOURCE TO SOURCE_PASSWORD = '%s'" % REPLICATION_PASSWORD)
+
     cluster = cluster_of(release, kind, form)
     last = cluster.begin()
     running = Running(cluster)
@@ -25,7 +31,7 @@ def test_back_before_all_are_upgraded(cluster_of, release, form, kind):
     hand_over(cluster, "--to", last.name)
     for node in upgraded:
         node.host.install(packages(release))
-        calm(cluster, lambda: running.restart(node), felt_ms(cluster))
+        calm(cluster, lambda: running.restart(node, while_stopped=lambda: store_password(node)), felt_ms(cluster))
     database_dies(cluster)
     running.check()
     assert cluster.judge() == []

@@ -89,26 +89,28 @@ def test_the_prediction_is_in_doubt_while_the_primary_is_of_0_2_0(cluster_of):
 @pytest.mark.full
 @pytest.mark.parametrize("kind", kinds(RELEASES[-1]))
 def test_each_host_gets_its_site_as_it_is_upgraded(cluster_of, kind):
-    """Nothing is promised while one member is old. Afterwards the primary's site can be lost for good."""
-    def upgrade(node):
+    """Nothing is promised while one database host is old; an old arbiter holds nothing back. Afterwards the primary's site can be lost for good."""
+    def upgrade(node, sites_count):
         node.host.install(TODAY)
         rewrite(node, 'cluster = "shop";', 'cluster = "shop"; ' + node.site.settings(), "etc/arbiter.conf" if node.arbiter else "etc/agent.conf")
         if node is cluster.primary():
             hand_over(cluster)
+        cluster.sites_told = sites_count
         running.restart(node)
 
     cluster = cluster_of(RELEASES[-1], kind, **LAYOUTS["2+2"], sites_told=False)
     cluster.begin()
     running = Running(cluster)
-    for node in cluster.data:
-        upgrade(node)
+    *first, last = cluster.data
+    for node in first:
+        upgrade(node, sites_count=False)
     fail_over(cluster, kill_database)
     cluster.wait_in_sync(120)
-    assert "two sites" not in cluster.mhactl("status", node=cluster.primary()).stdout
-    upgrade(cluster.arbiter)
-    cluster.sites_told = True
+    assert "two sites" not in cluster.mhactl("status", node=first[0]).stdout
+    upgrade(last, sites_count=True)
+    wait_for("the sites count", lambda: "two sites" in cluster.mhactl("status", node=cluster.primary()).stdout, 60, 0.5)
+    upgrade(cluster.arbiter, sites_count=True)
     cluster.wait_sites_known()
-    cluster.wait_in_sync(60)
     assert "two sites" in cluster.mhactl("status", node=cluster.primary()).stdout
     _old, new, _gap = fail_over(cluster, lambda old: old.site.destroy())
     assert rows.missing(new.server, cluster.writes(), cluster.sights()) == []
