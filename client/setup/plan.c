@@ -26,22 +26,30 @@ static void render_vipd_file(const struct rendering *rendering, bool sample, str
         render_vipd(rendering, text);
 }
 
+/* An earlier setup or join wrote it, and stopped before any agent had run: nothing here depends on it. */
+static bool was_never_used(const char *path)
+{
+    return undo_log_made(path) && access(SETUP_IDENTITY, F_OK) != 0;
+}
+
 /* One that lies there and is another one belongs to another cluster: with it the agent would not get in. */
 static enum error_code plan_secret(struct setup_plan *plan, const char *path, const char *secret,
                                    const char *why, struct error *err)
 {
     char old[SETUP_SECRET_BYTES];
     struct text text = {0};
-    enum error_code code = ERR_OK;
+    bool same;
 
     if (access(path, F_OK) == 0) {
-        code = file_read_line(path, old, sizeof old, err);
-        if (code == ERR_OK && strcmp(old, secret) != 0)
-            code = error_set(err, ERR_REFUSED,
+        TRY(file_read_line(path, old, sizeof old, err));
+        same = strcmp(old, secret) == 0;
+        explicit_bzero(old, sizeof old);
+        if (same)
+            return ERR_OK;
+        if (!was_never_used(path))
+            return error_set(err, ERR_REFUSED,
                              "%s exists but belongs to another cluster; remove it if that cluster is gone",
                              path);
-        explicit_bzero(old, sizeof old);
-        return code;
     }
     text_add(&text, "%s\n", secret);
     plan_add(plan, STEP_FILE, why, path, &text);

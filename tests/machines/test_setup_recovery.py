@@ -39,6 +39,16 @@ def test_a_failed_start_does_not_make_a_member_writable(hosts):
     assert db1.sql("SELECT @@read_only") == "1"
 
 
+def test_only_an_unused_key_is_replaced(hosts):
+    db1, key = hosts.add("db1", "mariadb"), "/etc/mha4rdb/shop.key"
+    db1.shell("mhactl key generate -o " + key)
+    assert "belongs to another cluster" in refusal(db1, SETUP), "the operator has put it there"
+    db1.shell(f"rm {key}; {SETUP}; systemctl stop mha4rdb-agent; rm /etc/mha4rdb/agent.conf")
+    used = db1.read(key)
+    refusal(db1, SETUP)
+    assert db1.read(key) == used
+
+
 def test_another_server_after_a_failed_setup(hosts):
     db1 = hosts.add("db1", "postgresql")
     db1.write(db1.configuration + "/postgresql.conf", "shared_preload_libraries = 'absent'\n", "a")
