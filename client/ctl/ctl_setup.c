@@ -156,6 +156,8 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
                                                         : spec->vips[0].address,
                                       choices->address, choices->server, &host, &err);
 
+    if (code == ERR_OK && !choices->source.from)
+        code = source_check_none_begun(&host, &err);
     if (code == ERR_OK && host.agent_configured)
         take_members(ctl, spec);
     if (code == ERR_OK)
@@ -171,7 +173,7 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
         code = encryption_choose(spec, &host, choices->no_tls, &err);
     if (code == ERR_OK)
         code = tls_choose(spec, &host, &choices->tls, &err);
-    if (code == ERR_OK)
+    if (code == ERR_OK && choices->source.from)
         code = source_restore(&choices->source, spec, &host, choices->dry_run, ctl->out, &err);
     if (code == ERR_OK)
         code = setup_plan(spec, &host, &plan, &err);

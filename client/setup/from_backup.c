@@ -307,22 +307,34 @@ static enum error_code drop_accounts(const struct setup_host *host, struct error
     return server_ask(host, host->server == &db_postgresql ? postgresql : mysql, NULL, err);
 }
 
+static enum error_code refuse_unfinished(const struct attempt *attempt, struct error *err)
+{
+    return error_set(
+        err, ERR_REFUSED,
+        "a setup with %s did not finish; run that command again, or give it up: rm " ATTEMPT_FILE,
+        attempt->source);
+}
+
+enum error_code source_check_none_begun(const struct setup_host *host, struct error *err)
+{
+    struct attempt attempt;
+
+    read_attempt(host, &attempt);
+    return attempt.source[0] ? refuse_unfinished(&attempt, err) : ERR_OK;
+}
+
 static enum error_code check_attempt(const struct backup_source *source, const struct setup_spec *spec,
                                      const struct setup_host *host, struct attempt *attempt,
                                      struct error *err)
 {
-    char wanted[sizeof attempt->source] = "";
+    char wanted[sizeof attempt->source];
 
-    if (source->from)
-        snprintf(wanted, sizeof wanted, "--cluster %s --from %s --to '%s'%s%s", spec->cluster, source->from,
-                 source->to ? source->to : "latest", source->line ? " --line " : "",
-                 source->line ? source->line : "");
-    if ((attempt->restored || !source->from) && strcmp(attempt->source, wanted) != 0)
-        return error_set(
-            err, ERR_REFUSED,
-            "a setup with %s did not finish; run that command again, or give it up: rm " ATTEMPT_FILE,
-            attempt->source);
-    if (source->from && host->agent_configured && !attempt->restored)
+    snprintf(wanted, sizeof wanted, "--cluster %s --from %s --to '%s'%s%s", spec->cluster, source->from,
+             source->to ? source->to : "latest", source->line ? " --line " : "",
+             source->line ? source->line : "");
+    if (attempt->restored && strcmp(attempt->source, wanted) != 0)
+        return refuse_unfinished(attempt, err);
+    if (host->agent_configured && !attempt->restored)
         return error_set(err, ERR_REFUSED,
                          "this host is already set up; to replace its cluster's data, run: mhactl restore "
                          "--to TARGET --over");
@@ -337,7 +349,7 @@ enum error_code source_restore(const struct backup_source *source, const struct 
 
     read_attempt(host, &attempt);
     TRY(check_attempt(source, spec, host, &attempt, err));
-    if (!source->from || host->agent_configured)
+    if (host->agent_configured)
         return ERR_OK;
     if (!attempt.restored && !is_half_replaced(&attempt)) {
         if (attempt.unit[0] && !host->runs)

@@ -16,8 +16,11 @@ enum error_code source_check_options(const struct backup_source *source, struct 
 enum error_code source_check(const struct backup_source *source, const struct setup_spec *spec,
                              const struct setup_host *host, FILE *out, struct error *err);
 
-/* Before setup_plan: the empty server gets the backup's data, and runs without the old cluster's accounts. An
- * interrupted attempt is continued, and without source->from it is a reason to refuse. Updates host->runs. */
+/* For a setup without --from. ERR_REFUSED: one with it was interrupted. The server is not asked, as it may have
+ * the backup's accounts by now. */
+enum error_code source_check_none_begun(const struct setup_host *host, struct error *err);
+/* Needs source->from. Before setup_plan: the empty server gets the backup's data, and runs without the old
+ * cluster's accounts. An interrupted attempt is continued. Updates host->runs. */
 enum error_code source_restore(const struct backup_source *source, const struct setup_spec *spec,
                                struct setup_host *host, bool dry_run, FILE *out, struct error *err);
 /* The host is set up, or has left: there is nothing to continue. */
