@@ -37,8 +37,9 @@ const char *health_why_stopped(const struct health *health)
 {
     const struct raft_group *group = health->group;
 
+    /* The others' first refusals advise commands, although their leader admits this host within seconds. */
     if (!group_formed(group))
-        return group_forming(group);
+        return is_overdue(health) ? group_forming(group) : "this host is still joining the other members";
     if (group_removed(group)[0])
         return "this host has been removed from the queue's members";
     if (group_cannot_apply(group)[0])

@@ -109,7 +109,9 @@ def test_jobs_run(hosts, server, tmp_path, monkeypatch):
         wait_for("the watchdog replaces it", lambda: pids(host) not in ("", hung), 45, 1)
         wait_members(db1, db1, db2, arb)
 
-    db2.shell("mhactl job off --delete; mhactl job on")
+    db2.shell("mhactl job off --delete")
+    wait_for("its agent has noticed", lambda: not db2.status().get("jobs"), 10)
+    assert "member replace" not in db2.try_("sh", "-c", "mhactl job on; timeout 60 mhactl job run script --on db2 --wait -- hello").stdout
     wait_members(db2, db1, db2, arb)
     run_script(db2)
 
