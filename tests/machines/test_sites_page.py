@@ -61,7 +61,7 @@ def test_the_page_on_sites(hosts):
     db1.create_application()
 
     screen = type_in(hosts, page.pop("Set it up"))
-    assert "If east fails: db3 or db4 takes over, nothing is lost" in screen and "too old" not in screen
+    assert re.search("If east fails: (db3 or db4|db4 or db3) takes over, nothing is lost", screen) and "too old" not in screen
     assert_checked(db1)
     hosts.start_application(VIP, WEST_VIP, FAR_VIP)
     type_in(hosts, page.pop("What happens when"))
