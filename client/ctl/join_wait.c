@@ -9,9 +9,11 @@
 #include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
 #include "common/status/finding.h"
+#include "common/status/node_site.h"
 
 #define REPLICATES_US (600 * 1000000ull) /* not counting a copy of the data that is advancing */
 #define REFUSED_US (30 * 1000000ull)     /* the agents have created its account long before */
+#define SITE_US 15000000u                /* the feature level rises ten seconds after the first start */
 #define REMIND_US (300 * 1000000ull)
 #define ACCOUNT_US (60 * 1000000ull)
 #define CHECK_TIMEOUT_MS 30000
@@ -109,6 +111,7 @@ static void print_end(const struct joining *joining, const Mha__StatusReply *sta
 /* What the wait for this host remembers from one status to the next. */
 struct waiting {
     uint64_t deadline_us;
+    uint64_t site_us;     /* until then it waits for its site to be recorded; 0: it has none */
     uint64_t accepted_us; /* when its account was last seen not to be refused */
     bool copies;          /* it has asked for a copy, or seen one under way */
     bool no_failure;      /* the status before showed no copy that had failed */
@@ -132,6 +135,11 @@ static enum ctl_exit take_status(struct ctl *ctl, const Mha__StatusReply *status
     char text[sizeof waiting->text], ignored[8];
 
     waiting->progress = join_progress(status, text, sizeof text);
+    /* A new cluster takes seconds for that, and misjudges this host meanwhile. */
+    if (waiting->progress == JOIN_DONE && now_us < waiting->site_us && !node_site(status, node).name[0]) {
+        snprintf(text, sizeof text, "%s is waiting for the cluster to record its site", status->self);
+        waiting->progress = JOIN_GOES_ON;
+    }
     if (waiting->progress != JOIN_DONE && waiting->copies && failed[0] &&
         rebuild_progress(status, status->self, ignored, sizeof ignored) == REBUILD_FAILED)
         return give_up_waiting(ctl, "the copy of the data failed", failed);
@@ -164,7 +172,10 @@ static enum ctl_exit wait_until_ready(const struct joining *joining, bool last)
     struct ctl *ctl = joining->ctl;
     uint64_t reminded_us = clock_now_us();
     struct waiting waiting = {
-        .deadline_us = reminded_us + REPLICATES_US, .accepted_us = reminded_us, .progress = JOIN_GOES_ON};
+        .site_us = joining->spec.site.name[0] && !joining->arbiter ? clock_now_us() + SITE_US : 0,
+        .deadline_us = reminded_us + REPLICATES_US,
+        .accepted_us = reminded_us,
+        .progress = JOIN_GOES_ON};
 
     for (;;) {
         bool late = clock_now_us() >= waiting.deadline_us;
