@@ -43,6 +43,12 @@ def on_hosts(pick, *folders):
     return {"tests/" + folder: "on-hosts-%s PICK=%s" % (folder, pick) for folder in folders}
 
 
+# Files of tests/machines that would take the slice `machines-operations` beyond its budget.
+MACHINES = {
+    "machines-certificates": ("test_certificates.py", "test_encryption.py", "test_alike.py", "test_backup.py", "test_from_backup.py"),
+    "machines-members": ("test_replacing.py", "test_postgresql_setup.py", "test_shared_arbiter.py"),
+}
+
 # Slice -> part -> the arguments of make.
 SLICES = {
     **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")}
@@ -74,8 +80,9 @@ SLICES = {
     "machines": {"by-hand": "machines", "postgresql": "machines SERVER=postgresql", "units": "machines-units"},
     "machines-setup": {setup: "machines SETUP=" + setup for setup in ("1", "pair", "host", "readme")},
     "machines-runbooks": {"runbooks": "machines-operations ONCE=1 TESTS=runbooks"},
-    "machines-operations": {"operations": "machines-operations ONCE=1 'TESTS=not runbooks and not galera and not test_networks"
-                                          " and not test_upgrade.py and not test_ansible.py'"},
+    **{name: {"operations": "machines-operations ONCE=1 'TESTS=not galera and (%s)'" % " or ".join(files)} for name, files in MACHINES.items()},
+    "machines-operations": {"operations": "machines-operations ONCE=1 'TESTS=not (runbooks or galera or test_networks or test_upgrade.py"
+                                          " or test_ansible.py or %s)'" % " or ".join(sum(MACHINES.values(), ()))},
     "machines-ansible": {"ansible": "machines-operations ONCE=1 TESTS=test_ansible.py"},
     "machines-galera": {"galera": "machines-operations ONCE=1 'TESTS=galera and not test_networks and not test_ansible.py'"},
     "machines-networks": {"networks": "machines-operations ONCE=1 TESTS=test_networks"},
