@@ -79,6 +79,7 @@ def test_the_page_on_sites(hosts):
     hosts.wait_redundant()
 
     lose_all_but(hosts, db5)
+    wait_for("its status shows the loss", lambda: not db5.status()["quorum"], 30, 0.2)  # until then the command asks the old leader
     (prompt, takeover), = page.pop("The main site is lost")
     refused = on_a_terminal(hosts[prompt], takeover, "yes\\n")
     print(refused.stdout)
