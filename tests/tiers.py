@@ -185,10 +185,11 @@ OTHER_SLICES = {
 # These measure the programs as they are packaged, so their slice never collects coverage.
 MEMORY = ("cluster/test_gate_memory.py", "db/test_observe.py::test_memory_and_time_at_rest")
 
-# These load the processors or the disk and then judge a time, so their slice runs one test after the other.
+# These judge a time under their own load, or with no room for another cluster's, so their slice runs one test after the other.
 QUIET = ("cluster/test_busy.py", "cluster/test_backlog.py::test_a_transaction_*_predicted", "cluster/test_backlog.py::test_it_is_counted_down",
          "cluster/test_backlog.py::test_a_replica_that_missed_the_rows", "cluster/test_backlog.py::test_the_status_waits_longer",
-         "cluster/backup/test_table.py::test_a_large_table_is_back_in_time", "db/test_trouble.py::test_a_large_transaction_is_no_hang")
+         "cluster/backup/test_table.py::test_a_large_table_is_back_in_time", "db/test_trouble.py::test_a_large_transaction_is_no_hang",
+         "cluster/scenarios/test_database.py::test_09_a_disk_that_does_nothing_is_seen_sooner")
 
 # The series that the slices run: the usual one of each server, then those that make's SERIES= puts in its place. docs/limits.md has the same.
 SERIES = {"mariadb": ("10.11", "11.8"), "mysql": ("9.7", "8.0", "8.4"), "postgresql": ("15", "18")}
