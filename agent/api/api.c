@@ -34,6 +34,7 @@ struct pending {
     uint64_t timeout_us; /* how long it may take once the leader has agreed */
     uint64_t deadline_us;
     struct arrival *arrival;
+    uint64_t promoted; /* whose arrival that is */
 };
 
 struct api {
@@ -108,7 +109,7 @@ static void await_arrival(struct pending *pending)
         return;
     if (why_not[0])
         snprintf(error, sizeof error, "%s has become the primary, but %s",
-                 agent_node_name(pending->agent, pending->agent->state.primary.node), why_not);
+                 agent_node_name(pending->agent, pending->promoted), why_not);
     finish_pending(pending, error, error[0] ? "" : pending->outcome->message);
 }
 
@@ -117,9 +118,10 @@ static void take_outcome(struct pending *pending)
     const struct outcome *outcome = pending->outcome;
     struct agent *agent = pending->agent;
 
+    pending->promoted = agent->state.primary.node;
     if (!outcome->error[0] && outcome->kind->promotes && agent->vip)
-        pending->arrival = arrival_new(&agent->step.input, address_tries_visits(agent->address_tries),
-                                       agent->state.primary.node);
+        pending->arrival =
+            arrival_new(&agent->step.input, address_tries_visits(agent->address_tries), pending->promoted);
     if (!pending->arrival) {
         finish_pending(pending, outcome->error, outcome->message);
         return;

@@ -109,11 +109,14 @@ static void test_members_that_agree_make_one_finding(void)
     findings_free(&found);
 }
 
+static struct cluster_state state = {.primary.node = 1};
+
 /* Of a switchover to `node`, whose address no member can visit. */
 static const char *outcome_without_witness(struct policy_node node)
 {
     static char outcome[TRY_TEXT_BYTES];
-    struct policy_input input = {.nodes = &node, .self = &node, .node_count = 1, .now_us = at_second(0)};
+    struct policy_input input = {
+        .state = &state, .nodes = &node, .self = &node, .node_count = 1, .now_us = at_second(0)};
     struct arrival *arrival = arrival_new(&input, NULL, node.id);
     const char *why_not = NULL;
 
@@ -145,6 +148,14 @@ static void test_an_address_that_nobody_could_try_has_failed(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(outcome_without_witness(node), "no member could try"));
 }
 
+static void test_a_primary_that_was_replaced_is_not_waited_for(void)
+{
+    state.primary.node = 2;
+    CU_ASSERT_STRING_EQUAL(outcome_without_witness((struct policy_node){.id = 1, .name = "db1"}),
+                           "another node has taken over since; see mhactl history");
+    state.primary.node = 1;
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -153,6 +164,7 @@ int main(void)
         {"a promise that is not made has no history", test_a_promise_that_is_not_made_has_no_history},
         {"members that agree make one finding", test_members_that_agree_make_one_finding},
         {"an address that nobody could try has failed", test_an_address_that_nobody_could_try_has_failed},
+        {"a primary that was replaced is not waited for", test_a_primary_that_was_replaced_is_not_waited_for},
     };
 
     return run_policy_tests("tries", tests, sizeof tests / sizeof tests[0]);

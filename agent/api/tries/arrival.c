@@ -51,6 +51,8 @@ const char *arrival_step(struct arrival *arrival)
     const struct policy_node *node = policy_find_node(input, arrival->primary);
     const Mha__NodeReport *primary = node ? node->report : NULL;
 
+    if (input->state->primary.node != arrival->primary)
+        return "another node has taken over since; see mhactl history";
     if (!primary)
         return input->now_us >= arrival->deadline_us ? "it does not report; see mhactl status" : NULL;
     approach_step(approach, visits, input);
