@@ -111,8 +111,8 @@ static void view_rule(const struct pg_probe *probe, const struct pg_memory *memo
 static void view_standby(const struct pg_known *known, const struct pg_probe *probe, struct pg_memory *memory,
                          struct probe_result *probed)
 {
-    struct error obstacle;
-    bool cannot_replay = pg_refuse_unreplayable(known, probe, &obstacle) != ERR_OK;
+    struct error why_not;
+    bool cannot_replay = pg_refuse_unreplayable(known, probe, &why_not) != ERR_OK;
     char host[DB_TEXT_BYTES];
     unsigned port;
 
@@ -132,7 +132,7 @@ static void view_standby(const struct pg_known *known, const struct pg_probe *pr
     memory->trouble_received = probe->received;
     if (cannot_replay) {
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
-        memcpy(probed->trouble, obstacle.text, sizeof probed->trouble);
+        memcpy(probed->trouble, why_not.text, sizeof probed->trouble);
     } else if (memory->receiver_trouble != MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
         probed->trouble_kind = memory->receiver_trouble;
         memcpy(probed->trouble, memory->receiver_text, sizeof probed->trouble);

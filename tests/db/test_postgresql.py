@@ -157,8 +157,9 @@ def test_a_standby_with_damaged_wal_says_so_and_is_not_drained(pair, offset, dam
     first, second = pair
     second.server.alter("wal_retrieve_retry_interval", "100ms")
     second.server.query("SELECT pg_wal_replay_pause()")
-    for statement, user in (("INSERT INTO orders VALUES (1)", "app"), ("SELECT pg_switch_wal()", "postgres"), ("INSERT INTO orders VALUES (2)", "app")):
-        first.server.query(statement, user)
+    first.server.query("INSERT INTO orders VALUES (1)", "app")
+    first.server.query("SELECT pg_switch_wal()")
+    first.server.query("INSERT INTO orders VALUES (2)", "app")
     with open(pathlib.Path(second.server.data, "pg_wal", first.server.value("pg_walfile_name(pg_current_wal_flush_lsn())")), "r+b") as f:
         f.seek(offset)  # the first record begins at 40, with its length
         f.write(damage * 64)
