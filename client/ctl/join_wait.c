@@ -135,7 +135,7 @@ static enum ctl_exit take_status(struct ctl *ctl, const Mha__StatusReply *status
     char text[sizeof waiting->text], ignored[8];
 
     waiting->progress = join_progress(status, text, sizeof text);
-    /* A new cluster takes seconds for that, and misjudges this host meanwhile. */
+    /* A new cluster records sites only after some seconds, and misjudges this host until then. */
     if (waiting->progress == JOIN_DONE && now_us < waiting->site_us && !node_site(status, node).name[0]) {
         snprintf(text, sizeof text, "%s is waiting for the cluster to record its site", status->self);
         waiting->progress = JOIN_GOES_ON;

@@ -151,8 +151,8 @@ def test_a_frozen_standby_acknowledges_nothing_though_its_replay_stands_still(pa
     assert second.server.orders() == {1} and not writer.told
 
 
-@pytest.mark.parametrize("offset, damage", [pytest.param(40, b"x", id="length"), pytest.param(48, b"x", id="contents", marks=pytest.mark.full)])
-def test_a_standby_with_damaged_wal_says_so_and_is_not_drained(pair, offset, damage):
+@pytest.mark.parametrize("offset", [pytest.param(40, id="length"), pytest.param(48, id="contents", marks=pytest.mark.full)])
+def test_a_standby_with_damaged_wal_says_so_and_is_not_drained(pair, offset):
     """Acknowledged commits lie behind the damage, so only the operator may give them up."""
     first, second = pair
     second.server.alter("wal_retrieve_retry_interval", "100ms")
@@ -162,7 +162,7 @@ def test_a_standby_with_damaged_wal_says_so_and_is_not_drained(pair, offset, dam
     first.server.query("INSERT INTO orders VALUES (2)", "app")
     with open(pathlib.Path(second.server.data, "pg_wal", first.server.value("pg_walfile_name(pg_current_wal_flush_lsn())")), "r+b") as f:
         f.seek(offset)  # the first record begins at 40, with its length
-        f.write(damage * 64)
+        f.write(b"x" * 64)
     first.server.kill()
     second.ask("freeze", term=4)
     with pytest.raises(Refused, match="its WAL is damaged after"):
