@@ -10,7 +10,11 @@ CFLAGS_VARIANT := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-reco
 LDFLAGS_VARIANT := -fsanitize=fuzzer,address,undefined -pie
 endif
 
-.PHONY: fuzz fuzz-check fuzz-merge fuzz-planted fuzz-programs
+.PHONY: fuzz fuzz-check fuzz-merge fuzz-planted fuzz-programs fuzz-syntax
+
+# `make check` builds neither the fuzzers nor the bench, so it would not notice that a function they call has changed.
+fuzz-syntax: $(PROTO_H)
+	$(Q)$(CC) -fsyntax-only $(ALL_CFLAGS) $(MYSQL_CFLAGS) $(wildcard tests/fuzz/*.c) tests/bench/log.c
 
 # TARGET=t builds and runs that one alone.
 fuzz-programs: $(if $(TARGET),$(BUILD)/tests/fuzz/fuzz_$(TARGET),$(FUZZ_PROGRAMS))

@@ -51,7 +51,7 @@ check-self:
 	@$(PYTEST) -q tests/test_*.py tests/chaos
 
 check-lint:
-	@$(MAKE) --no-print-directory -k VARIANT=san lint rules circles client-headers
+	@$(MAKE) --no-print-directory -k VARIANT=san lint rules circles client-headers fuzz-syntax
 
 # For TARGETS that spend most of their time fetching and waiting.
 check-side-by-side:

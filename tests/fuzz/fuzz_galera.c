@@ -37,7 +37,7 @@ static void check_options(char *text)
     server_options_take_printed(&options, text);
     if (server_options_complete(&options, "db2", &err) == ERR_OK)
         FUZZ_CHECK(options.datadir[0] == '/', "the data directory is absolute");
-    server_options_for_ipv6(&options, "2001:db8::1", out);
+    server_options_for_provider(&options, "2001:db8::1", 2, out);
     if (server_options_join_address(&options, "", out, &err) == ERR_OK)
         FUZZ_CHECK(strcmp(out, "gcomm://") != 0, "a join is no bootstrap");
 }

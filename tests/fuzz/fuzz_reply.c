@@ -66,7 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint8_t header[LENGTH_BYTES] = {(uint8_t)(size >> 24), (uint8_t)(size >> 16), (uint8_t)(size >> 8),
                                     (uint8_t)size};
     struct control_client connection = {.path = "fuzz"};
-    Mha__ControlReply *reply = NULL;
+    ProtobufCMessage *message = NULL;
     struct error err;
     int ends[2];
 
@@ -79,7 +79,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         FUZZ_CHECK(size == 0 || send(ends[1], data, size, 0) == (ssize_t)size, "it fits");
     }
     close(ends[1]);
-    if (receive_reply(&connection, clock_now_us() + 1000000, &reply, &err) == ERR_OK) {
+    if (receive_reply(&connection, clock_now_us() + 1000000, &mha__control_reply__descriptor, &message,
+                      &err) == ERR_OK) {
+        Mha__ControlReply *reply = (Mha__ControlReply *)message;
+
         check_json(check_to_json(reply));
         if (reply->status) {
             check_json(status_to_json(reply->status));
@@ -88,7 +91,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         show(reply);
         control_client_reply_free(reply);
     } else {
-        FUZZ_CHECK(memchr(err.text, 0, sizeof err.text) && !reply, "a failure has a text and no reply");
+        FUZZ_CHECK(memchr(err.text, 0, sizeof err.text) && !message, "a failure has a text and no reply");
     }
     close(ends[0]);
     return 0;
