@@ -187,7 +187,8 @@ def start_autovacuum(node):  # noqa: F811
     wait_for(lambda: old.server.value("EXISTS (SELECT FROM pg_stat_progress_vacuum WHERE relid = 'large'::regclass AND heap_blks_scanned > 0)"))
     old.server.alter("autovacuum_naptime", "1h")
     stop = old.server.value("pg_get_functiondef('mha4rdb.stop_server'::regproc)")
-    old.server.query(stop.replace("BEGIN", "BEGIN PERFORM pg_sleep(0.2);"))  # as on a busy host
+    # As on a busy host, the signal is sent late, and its shell is slow to end.
+    old.server.query(stop.replace("BEGIN", "BEGIN PERFORM pg_sleep(0.2);").replace("|| postmaster)", "|| postmaster || '; sleep 0.2')"))
     return old, new
 
 
