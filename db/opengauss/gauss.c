@@ -214,13 +214,6 @@ static enum error_code login_as_replica(struct adapter *adapter, const char *hos
     return ERR_OK;
 }
 
-static enum error_code set_acknowledging(struct adapter *adapter, struct adapter_call *call,
-                                         struct error *err)
-{
-    (void)adapter, (void)call;
-    return error_set(err, ERR_INVALID, "the standbys that may acknowledge are set by the commit rule");
-}
-
 const struct adapter_kind adapter_gauss = {
     .name = "opengauss",
     .open_library = open_library,
@@ -242,7 +235,6 @@ const struct adapter_kind adapter_gauss = {
                    [DB_OP_FOLLOW] = gauss_follow,
                    [DB_OP_PROMOTE] = gauss_promote,
                    [DB_OP_OPEN] = gauss_open,
-                   [DB_OP_SET_COMMIT_RULE] = gauss_set_commit_rule,
-                   [DB_OP_SET_ACKNOWLEDGING] = set_acknowledging},
+                   [DB_OP_SET_COMMIT_RULE] = gauss_set_commit_rule},
     .check = gauss_check,
 };

@@ -383,13 +383,6 @@ static enum error_code run_checks(struct adapter *adapter, struct adapter_call *
     return ERR_OK;
 }
 
-static enum error_code set_acknowledging(struct adapter *adapter, struct adapter_call *call,
-                                         struct error *err)
-{
-    (void)adapter, (void)call;
-    return error_set(err, ERR_INVALID, "the standbys that may acknowledge are set by the commit rule");
-}
-
 static enum error_code run_operation(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     static adapter_operation *const operations[DB_OPS] = {[DB_OP_CLOSE] = pg_close,
@@ -435,8 +428,7 @@ const struct adapter_kind adapter_postgresql = {
                    [DB_OP_FOLLOW] = run_operation,
                    [DB_OP_PROMOTE] = run_operation,
                    [DB_OP_OPEN] = run_operation,
-                   [DB_OP_SET_COMMIT_RULE] = run_operation,
-                   [DB_OP_SET_ACKNOWLEDGING] = set_acknowledging},
+                   [DB_OP_SET_COMMIT_RULE] = run_operation},
     .forget_node = pg_drop_slot_of,
     .check = run_checks,
 };
