@@ -16,6 +16,7 @@
 
 /* What waits for an answer. */
 struct waiting {
+    struct dbworker *worker;
     uint64_t id; /* 0: nothing */
     dbworker_reply reply;
     void *context;
@@ -89,27 +90,25 @@ static bool answer_slot(struct dbworker *worker, enum waiting_slot slot, enum er
     return leave_callback(worker);
 }
 
-static void on_deadline(struct dbworker *worker, enum waiting_slot slot)
+static void on_deadline(evutil_socket_t fd, short what, void *arg)
 {
-    answer_slot(worker, slot, ERR_TIMEOUT, "the dbworker did not respond in time", NULL);
+    struct waiting *waiting = arg;
+    struct dbworker *worker = waiting->worker;
+
+    (void)fd, (void)what;
+    answer_slot(worker, (enum waiting_slot)(waiting - worker->waiting), ERR_TIMEOUT,
+                "the dbworker did not respond in time", NULL);
 }
 
-static void on_request_deadline(evutil_socket_t fd, short what, void *arg)
+/* false: no memory. */
+static bool make_deadlines(struct event_base *base, struct dbworker *worker)
 {
-    (void)fd, (void)what;
-    on_deadline(arg, WAITING_REQUEST);
-}
-
-static void on_fence_deadline(evutil_socket_t fd, short what, void *arg)
-{
-    (void)fd, (void)what;
-    on_deadline(arg, WAITING_FENCE);
-}
-
-static void on_check_deadline(evutil_socket_t fd, short what, void *arg)
-{
-    (void)fd, (void)what;
-    on_deadline(arg, WAITING_CHECK);
+    for (struct waiting *waiting = worker->waiting; waiting < worker->waiting + WAITING_COUNT; waiting++) {
+        waiting->worker = worker;
+        if (!(waiting->deadline = evtimer_new(base, on_deadline, waiting)))
+            return false;
+    }
+    return true;
 }
 
 /* Takes `reply` over. */
@@ -226,11 +225,7 @@ enum error_code dbworker_spawn(struct event_base *base, const struct dbworker_co
         goto failed;
     worker->readable = event_new(base, worker->fd, EV_READ | EV_PERSIST, on_readable, worker);
     worker->ended = event_new(base, worker->child.pidfd, EV_READ | EV_PERSIST, on_ended, worker);
-    worker->waiting[WAITING_REQUEST].deadline = evtimer_new(base, on_request_deadline, worker);
-    worker->waiting[WAITING_FENCE].deadline = evtimer_new(base, on_fence_deadline, worker);
-    worker->waiting[WAITING_CHECK].deadline = evtimer_new(base, on_check_deadline, worker);
-    if (!worker->readable || !worker->ended || !worker->waiting[WAITING_REQUEST].deadline ||
-        !worker->waiting[WAITING_FENCE].deadline || !worker->waiting[WAITING_CHECK].deadline ||
+    if (!worker->readable || !worker->ended || !make_deadlines(base, worker) ||
         event_add(worker->readable, NULL) != 0 || event_add(worker->ended, NULL) != 0) {
         code = error_set(err, ERR_NO_MEMORY, "no memory for a dbworker's events");
         goto failed_child;
@@ -303,8 +298,9 @@ static enum error_code send_waiting(struct dbworker *worker, enum waiting_slot s
 
     request->id = ++worker->last_id;
     TRY(send_request(worker, request, err));
-    *waiting = (struct waiting){
-        .id = request->id, .reply = reply, .context = context, .deadline = waiting->deadline};
+    waiting->id = request->id;
+    waiting->reply = reply;
+    waiting->context = context;
     loop_add_after(waiting->deadline, left_us);
     return ERR_OK;
 }

@@ -85,8 +85,7 @@ static struct dbworker *make(struct event_base *base, int fd)
     worker->fd = fd;
     worker->child = CHILD_NONE;
     worker->readable = event_new(base, fd, EV_READ | EV_PERSIST, on_readable, worker);
-    worker->waiting[WAITING_REQUEST].deadline = evtimer_new(base, on_request_deadline, worker);
-    worker->waiting[WAITING_FENCE].deadline = evtimer_new(base, on_fence_deadline, worker);
+    make_deadlines(base, worker);
     event_add(worker->readable, NULL);
     return worker;
 }
