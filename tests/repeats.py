@@ -41,7 +41,7 @@ RULES = {
     any_server: {
         "cluster/scenarios/test_deaths.py": "03_",
         "cluster/scenarios/test_network.py": "25_ 26_",
-        "cluster/scenarios/test_programs.py": "07_agent_starved 08_ 33_ arbiter_killed",
+        "cluster/scenarios/test_programs.py": "07_agent_starved 07_agent_out 08_ 33_ arbiter_killed",
         "cluster/scenarios/test_rejoin.py": "refused",
         "cluster/scenarios/test_replaced.py": "wiped_arbiter",
         "cluster/scenarios/test_switchover.py": "to_nowhere",

@@ -4,6 +4,7 @@ import collections
 import contextlib
 import os
 import re
+import select
 import signal
 import socket
 import ssl
@@ -15,6 +16,7 @@ import pymysql
 import pytest
 
 from bed import wire
+from bed.faults import out_of_descriptors, processor_s
 from bed.host import REPOSITORY, Host, Switch, wait_for
 from bed.server import APP_USER, ERRORS
 from steps import ELECTION_MS, kill_database, switch_over
@@ -368,3 +370,15 @@ def test_silent_clients_displace_nobody_who_has_asked(lone):
         assert code(lone) == 503
         for connection in new:
             ask(connection)
+
+
+def test_without_descriptors_clients_wait(lone):
+    add_gate(lone, lone.run.users.client)
+    lone.start("gate")
+    wait_for("it listens", lambda: "listeners" in lone.log("gate"), 10)
+    pid, = lone.processes("mha4rdb-gate")
+    with out_of_descriptors(pid):
+        before, waiting = processor_s(pid), dial(lone)
+        waiting.sendall(b"GET /primary HTTP/1.0\r\n\r\n")
+        assert not select.select([waiting], [], [], 1)[0] and processor_s(pid) - before < 0.2
+    assert answer(waiting).startswith(b"HTTP/1.1 503 ")

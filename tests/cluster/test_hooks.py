@@ -1,5 +1,6 @@
 """mha4rdb-hooks on a real cluster, with scripts as users of other tools have them."""
 
+import concurrent.futures
 import json
 import os
 import signal
@@ -148,6 +149,16 @@ def refuse_switchovers(cluster, old, new):
     refused(cluster, old, "systemctl restart mha4rdb-hooks")
     old.host.signal("hooks", signal.SIGCONT)
     assert told(old, "may-we") == ["from %s to %s" % (old.name, new.name)] * 2
+
+    mark(old, "slow", True)
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        asked = pool.submit(refused, cluster, old, "mha4rdb-hooks has exited")
+        wait_for("the hook runs", lambda: len(told(old, "may-we")) == 3, 10)
+        old.host.kill("hooks")
+        asked.result()
+    mark(old, "slow", False)
+    old.host.start("hooks")
+    wait_for("it listens again", lambda: old.host.log("hooks").count("notice: version ") == 2, 10)
 
 
 def test_scripts_of_other_tools(make_cluster):

@@ -5,6 +5,7 @@ import json
 import os
 import pty
 import re
+import select
 import subprocess
 
 import pytest
@@ -233,6 +234,31 @@ def on_a_terminal(cluster, node, typed, *arguments):
             os.write(ours, (typed + "\n").encode())
             out, err = process.communicate(timeout=60)
             return process.returncode, out + err
+    finally:
+        os.close(ours)
+        os.close(theirs)
+
+
+@pytest.mark.full
+def test_a_watch_redraws_the_terminal(cluster):
+    node = cluster.begin(writer=False)
+    ours, theirs = pty.openpty()
+    shown = bytearray()
+
+    def last_screen():
+        """Empty until it has come as far as the table."""
+        if select.select([ours], [], [], 0)[0]:
+            shown.extend(os.read(ours, 1 << 16))
+        screen = shown.decode(errors="replace").rpartition("\033[H\033[2J")[2]
+        return screen if re.search("data +primary", screen) else ""
+
+    try:
+        cluster.run.spawn([node.host.program("mhactl"), "-s", node.control, "status", "--watch"], stdout=theirs)
+        wait_for("it shows the table", lambda: node.name + " serves" in last_screen(), 10)
+        assert cluster.mhactl("pause", node=node).returncode == 0
+        wait_for("it shows the pause", lambda: "in force" in last_screen(), 10)
+        assert cluster.mhactl("resume", node=node).returncode == 0
+        wait_for("the pause is wiped off", lambda: (screen := last_screen()) and "in force" not in screen, 10)
     finally:
         os.close(ours)
         os.close(theirs)

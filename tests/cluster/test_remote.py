@@ -136,6 +136,13 @@ def people_on_other_machines(cluster):
     assert jane.mhactl("maintenance", old.name, "off").returncode == 0
     wait_for("it is in sync again", lambda: all(n["in_sync"] for n in cluster.known_status()["nodes"] if n["kind"] == "data"), 60)
 
+    # Requests are not queued: whoever does not wait for the answer is cut off.
+    with open(olga.path) as f:
+        identity, key = f.read().split()
+    cluster.client.run_command("openssl", "s_client", "-quiet", "-psk_identity", identity, "-psk", key,
+                               "-connect", bracketed(old.host.address) + ":7422", input="\0\0\0\2\x2a\0" * 2, timeout=10, errors="replace")
+    assert "olga@%s sent a request before the last was answered" % cluster.client.address in old.host.log("remote")
+
     # What is wrong is said with what to do.
     missing = jane.mhactl("status", nodes=[new])
     assert missing.returncode == 3 and "nothing is listening there; is `remote` set in gate.conf" in missing.stderr, missing

@@ -408,10 +408,11 @@ def test_a_fence_spares_a_replica_that_logs_in(apart):
 
 
 @pytest.mark.skipif(SINGLE_USER, reason="needs separate users; run as root")
-def test_a_kill_command_that_fails_is_run_again(server, make_worker):
+@pytest.mark.parametrize("failure", ["false", pytest.param("sleep 600", marks=pytest.mark.full)])
+def test_a_kill_command_that_fails_is_run_again(server, make_worker, failure):
     """The worker has no right to signal the server itself, as in real life."""
     asked = os.path.join(server.dir, "worker", "asked")
-    worker = make_worker(server, uid=27183, kill=f"echo >> {asked}; test $(wc -l < {asked}) -gt 1")
+    worker = make_worker(server, uid=27183, kill=f"echo >> {asked}; test $(wc -l < {asked}) -gt 1 || {failure}")
     worker.open(3)
     create_orders(server)
     worker.ask("set_commit_rule", epoch=3, acks=1)

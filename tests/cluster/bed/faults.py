@@ -9,6 +9,7 @@ import errno
 import fcntl
 import functools
 import os
+import re
 import signal
 import socket
 import struct
@@ -188,6 +189,30 @@ def halted(host, *programs):
         for pid in stopped:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGCONT)
+
+
+def processor_s(pid):
+    """What its first thread has used."""
+    with open("/proc/%d/schedstat" % pid) as f:
+        return int(f.read().split()[0]) / 1e9
+
+
+@contextlib.contextmanager
+def out_of_descriptors(pid):
+    """Meanwhile it keeps those that it has, and gets no other."""
+    with open("/proc/%d/status" % pid) as f:
+        uid, gid = map(int, re.findall(r"(?m)^[UG]id:\s+(\d+)", f.read()))
+
+    def prlimit(*options):
+        """As its owner: in a container, root may lack CAP_SYS_RESOURCE."""
+        return subprocess.check_output(["prlimit", "--pid", str(pid), *options], user=uid, group=gid, text=True).strip()
+
+    before = prlimit("--nofile", "--noheadings", "--output=SOFT")
+    prlimit("--nofile=3:")
+    try:
+        yield
+    finally:
+        prlimit("--nofile=%s:" % before)
 
 
 class Clock:

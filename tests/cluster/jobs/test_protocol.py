@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from bed.faults import processor_s
 from bed.host import wait_for
 from bed.jobs import PORT, SERVICE, Client, Queue, put, start_beanstalkd
 
@@ -128,11 +129,6 @@ def test_waiting_and_time(make_queue, server):
     assert producer.ask("reserve") == ("RESERVED 2 1", b"b")
 
 
-def processor_s(host):
-    with open("/proc/%d/schedstat" % min(host.processes("mha4rdb-jobs"))) as f:
-        return int(f.read().split()[0]) / 1e9
-
-
 def test_limits_and_rough_clients(make_queue):
     queue = make_queue(extra="max_jobs = 20; max_mb = 1;", port='allow = "192.0.2.100"; max_connections = 3;')
     host, client = queue.hosts[0], queue.client()
@@ -150,8 +146,9 @@ def test_limits_and_rough_clients(make_queue):
     assert all(client.stats()["cmd-peek"] < 500 for _ in range(600))
     assert all(len(deaf.reply()[1]) == 65000 for _ in range(2000))
     deaf.send(b"watch none\r\nignore default\r\nreserve-with-timeout 1\r\n" + b"list-tube-used\r\n" * 9000)
-    before = processor_s(host)
-    assert [deaf.reply() for _ in range(3)][2] == "TIMED_OUT" and processor_s(host) - before < 0.3, "it spins on a full buffer"
+    pid = min(host.processes("mha4rdb-jobs"))
+    before = processor_s(pid)
+    assert [deaf.reply() for _ in range(3)][2] == "TIMED_OUT" and processor_s(pid) - before < 0.3, "it spins on a full buffer"
     assert all(deaf.reply() == "USING default" for _ in range(9))
     idle.close()
 

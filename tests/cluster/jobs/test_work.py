@@ -1,7 +1,6 @@
 """`mhactl job work`: a command for each job, seen from the queue and from the commands themselves."""
 
 import os
-import resource
 import signal
 import socket
 import subprocess
@@ -9,6 +8,7 @@ import subprocess
 import pytest
 
 from bed import wire
+from bed.faults import out_of_descriptors
 from bed.host import wait_for
 from bed.jobs import ALLOW, SERVICE, Queue
 from bed.settings import new_authority
@@ -61,12 +61,10 @@ def test_each_job_gets_its_command(queue):
 def test_a_command_that_cannot_start_keeps_its_job(queue):
     client, workers = queue.client(), work(queue, "--", "true")
     wait_for("it waits", lambda: client.stats()["current-waiting"] == 1)
-    before = resource.prlimit(workers.process.pid, resource.RLIMIT_NOFILE)
-    resource.prlimit(workers.process.pid, resource.RLIMIT_NOFILE, (3, before[1]))
-    client.put(b"")
-    wait_for("it says so", lambda: "cannot be started" in workers.said())
-    assert client.stats("stats-job 1")["state"] == "reserved"
-    resource.prlimit(workers.process.pid, resource.RLIMIT_NOFILE, before)
+    with out_of_descriptors(workers.process.pid):
+        client.put(b"")
+        wait_for("it says so", lambda: "cannot be started" in workers.said())
+        assert client.stats("stats-job 1")["state"] == "reserved"
     wait_for("it is done", lambda: "job 1: done" in workers.said())
     assert "reservation is lost" not in workers.stop()
 

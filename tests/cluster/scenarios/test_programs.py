@@ -2,11 +2,12 @@
 
 import os
 import signal
+import socket
 import threading
 
 from bed import wire
 from bed.cluster import sleep_ms
-from bed.faults import stands_still
+from bed.faults import out_of_descriptors, processor_s, stands_still
 from bed.host import wait_for
 from bed.server import settle
 from scenario import NEEDS_THIRD, scenario
@@ -80,6 +81,25 @@ def test_07_agent_starved(cluster):
         thread.join()
     assert len(slices) >= 3 and any(slices)
     rejoin(cluster, old)
+    assert cluster.judge() == []
+
+
+@scenario(7, SEVEN)
+def test_07_agent_out_of_descriptors(cluster):
+    """It goes on with the connections that it has. New ones wait, and it does not spin on them."""
+    old = cluster.begin()
+    pid, event = agent_pid(old), wire.now_ns()
+    family = socket.AF_INET6 if ":" in old.host.address else socket.AF_INET
+    with socket.socket(socket.AF_UNIX) as operator, wire.socket_in(old.host.pid, family) as peer:
+        with out_of_descriptors(pid):
+            operator.connect(old.control)
+            peer.connect((old.host.address, 7420))
+            wait_for("it says so", lambda: "Too many open files" in old.host.log("agent"), 5)
+            before = processor_s(pid)
+            sleep_ms(3 * ELECTION_MS)
+            assert processor_s(pid) - before < 0.5
+        assert cluster.mhactl("status", "--redundant", node=old).returncode == 0
+    assert cluster.primary() is old and gap_ms(cluster, event) < ELECTION_MS
     assert cluster.judge() == []
 
 
