@@ -171,10 +171,14 @@ class Hosts:
         host.remove()
         self.all.remove(host)
 
+    def make_router(self):
+        """Of the clients' host."""
+        self.on_client("sh", "-ec", "ip link set lo up; cd /proc/sys/net/ipv4; echo 1 >ip_forward; echo 0 | tee conf/*/send_redirects")
+
     def without_vip(self, routed=True):
         """Before any host is added: clusters get no virtual IP, and clients use HAProxy at CLIENT, which asks the gates."""
         self.routed = routed
-        self.on_client("sh", "-ec", "ip link set lo up; cd /proc/sys/net/ipv4; echo 1 >ip_forward; echo 0 | tee conf/*/send_redirects")
+        self.make_router()
         text = "defaults\n timeout connect 1s\n timeout client 1m\n timeout server 1m\n option httpchk GET /primary\n source %s\n" % CLIENT
         for port in (3306, 5432, 11300):
             text += "listen on%d\n bind %s:%d\n default-server check port 8008 inter 500 fall 1 rise 1 on-marked-down shutdown-sessions\n" % (

@@ -1,12 +1,13 @@
 """`mhactl setup` and `join` on IPv6 alone, on both families, with several addresses and with routed ones."""
 
+import concurrent.futures
 import json
 import re
 
 import pytest
 
 import systems
-from hosts import IPV6, join_line
+from hosts import CLIENT, IPV6, join_line
 from machines import VIP, wait_for
 from test_galera_hosts import GARBD, wait_component
 from test_jobs import switch_on
@@ -208,10 +209,21 @@ def test_members_on_ipv6_and_routed_addresses(hosts):
     for host in (db2, db1):
         host.shell("systemctl restart mha4rdb-agent")
     wait_for("the pause ends", lambda: db1.try_("mhactl", "resume").returncode == 0)
-    for primary, replica in ((db1, db2), (db2, db1)):
+
+    def follow(primary, replica):
+        wait_for("%s has the address" % primary.name, lambda: hosts.holder(ROUTED) == primary.name, 30)
         hosts.on_client("ip", "route", "replace", ROUTED, "via", primary.address)
         hosts.on_client("ip", "route", "replace", reader, "via", IPV6 + str(replica.number))
         hosts.wait_served(ROUTED, primary)
         hosts.wait_served(reader, replica)
+
+    hosts.make_router()
+    for host in (db1, db2):  # a switchover tries the address from there
+        host.shell("ip route add default via " + CLIENT)
+    follow(db1, db2)
+    for old, new in ((db1, db2), (db2, db1)):
         wait_for_table_checks(hosts)
-        hosts.wait_redundant().shell("mhactl switchover")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            switchover = pool.submit(hosts.wait_redundant().shell, "mhactl switchover")
+            follow(new, old)
+            switchover.result()
