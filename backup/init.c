@@ -16,6 +16,7 @@
 #include "backup/host.h"
 #include "backup/kind.h"
 #include "backup/repository/codec.h"
+#include "backup/repository/inventory.h"
 #include "backup/signing.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
@@ -185,6 +186,27 @@ static enum error_code stage_secrets(struct init *init, struct error *err)
     return code;
 }
 
+/* Nothing that is written after the first repository is left could be restored without one. */
+static enum error_code check_second_has_copy(const struct init *init, struct repository *repository,
+                                             struct error *err)
+{
+    struct inventory inventory = {0};
+    enum error_code code = inventory_read(repository, &inventory, err);
+    bool has = false;
+
+    for (size_t i = 0; code == ERR_OK && i < inventory.copy_count; i++)
+        has |= inventory.copies[i].line == &inventory.lines[inventory.line_count - 1] &&
+               inventory_shown_state(&inventory.copies[i]) == COPY_USABLE;
+    inventory_free(&inventory);
+    if (code != ERR_OK || has)
+        return code;
+    return error_set(
+        err, ERR_REFUSED,
+        "nothing was changed: %s has no usable copy yet; wait for the one that `mhactl status` shows, "
+        "or run `mhactl backup now --second` on a replica",
+        init->settings->repository);
+}
+
 static enum error_code read_repository(void *context, struct error *err)
 {
     struct init *init = context;
@@ -195,6 +217,8 @@ static enum error_code read_repository(void *context, struct error *err)
         code = repository_read_owner(repository, &init->found->owner, err);
     if (code == ERR_OK && init->found->owner.identity[0])
         code = adopt_from_repository(repository, &init->found->keeping, err);
+    if (code == ERR_OK && init->second)
+        code = check_second_has_copy(init, repository, err);
     repository_close(repository);
     if (code == ERR_REFUSED && init->command->options.new_key)
         return error_set(err, code,
@@ -231,6 +255,9 @@ static enum error_code choose_identity(struct init *init, struct error *err)
     struct backup_settings *settings = init->settings;
     const Mha__StatusReply *status = init->reply->status;
     const char *owner = init->found->owner.identity, *user = NULL;
+    const char *remedy = init->purpose == FOR_HOST ? "add --take-over" /* which only `backup init` has */
+                                                   : SPRINTF("run `mhactl backup init %s --take-over`",
+                                                             PASTED(SHELL, settings->repository));
     bool take_over = init->command->options.take_over;
     bool shared = init->second && strcmp(init->second->settings.identity, owner) == 0;
     uint64_t random[2];
@@ -254,19 +281,18 @@ static enum error_code choose_identity(struct init *init, struct error *err)
     if (owner[0] && !take_over)
         return error_set(err, ERR_REFUSED,
                          "%s has backups of a cluster named %s, but no running host of this cluster makes "
-                         "them; to continue them here, and lock that cluster out, add --take-over",
-                         settings->repository, settings->cluster);
+                         "them; to continue them here, and lock that cluster out, %s",
+                         settings->repository, settings->cluster, remedy);
     if (user && !take_over && strcmp(user, settings->database.node) == 0)
         return error_set(err, ERR_REFUSED,
-                         "this host's backups are no longer in %s; mount their storage, or add --take-over "
+                         "this host's backups are no longer in %s; mount their storage, or %s "
                          "to start new ones there",
-                         settings->repository);
+                         settings->repository, remedy);
     if (user && !take_over)
-        return error_set(
-            err, ERR_REFUSED,
-            "%s backs up to %s, but this host sees no backups there; all hosts need the same "
-            "storage, so mount it here and on %s. If the backups are really gone, add --take-over",
-            user, settings->repository, user);
+        return error_set(err, ERR_REFUSED,
+                         "%s backs up to %s, but this host sees no backups there; all hosts need the same "
+                         "storage, so mount it here and on %s. If the backups are really gone, %s",
+                         user, settings->repository, user, remedy);
     if (getrandom(random, sizeof random, 0) != sizeof random)
         return error_set(err, ERR_IO, "getrandom: %s", strerror(errno));
     snprintf(settings->identity, sizeof settings->identity, "%016" PRIx64 "%016" PRIx64, random[0],
@@ -456,7 +482,9 @@ static enum error_code end_second(void *second, struct error *err)
 static enum error_code run_steps(struct init *init, struct error *err)
 {
     static struct command other;
+    char left[sizeof init->settings->repository];
 
+    strcpy(left, access(init->settings->path, F_OK) == 0 ? init->settings->repository : "");
     TRY(backup_settings_set_repository(init->settings, init->command->options.argument, err));
     TRY(ask_status(init, err));
     TRY(meet_other(init, &other, err));
@@ -486,6 +514,9 @@ static enum error_code run_steps(struct init *init, struct error *err)
     if (init->second)
         TRY(command_work_as((struct command_user){geteuid(), getegid()}, end_second, init->second, err));
     TRY(write_settings(init, err));
+    if (left[0] && strcmp(left, init->settings->repository) != 0)
+        printf("This host no longer backs up to %s. What is there stays, and can be restored with --from.\n",
+               left);
     if (init->command->options.new_key)
         tell_to_save_key(init);
     TRY(start_service(init, err));

@@ -238,6 +238,13 @@ static enum error_code offer_to(const struct switching *switching, const Mha__No
 
 #define ONE_BY_ONE "run this with --here on each host"
 
+static enum error_code refuse_move(const char *node, const char *repository, struct error *err)
+{
+    return error_set(err, ERR_REFUSED,
+                     "nothing was changed: %s backs up to %.200s; to move the backups, " ONE_BY_ONE, node,
+                     repository);
+}
+
 /* Root there, and no offer, changes where and how a host backs up. */
 static enum error_code check_backups_of(const struct switching *switching, const Mha__NodeStatus *node,
                                         struct error *err)
@@ -247,9 +254,7 @@ static enum error_code check_backups_of(const struct switching *switching, const
     if (!node->backup || !node->backup->repository[0])
         return ERR_OK;
     if (changes_setting(switching, "repository") && !is_same_value(node->backup->repository, repository))
-        return error_set(err, ERR_REFUSED,
-                         "nothing was changed: %s backs up to %.200s; to move the backups, " ONE_BY_ONE,
-                         node->name, node->backup->repository);
+        return refuse_move(node->name, node->backup->repository, err);
     if (service_is_on(switching->service, &switching->host) && changes_remotes(switching))
         return error_set(err, ERR_REFUSED,
                          "nothing was changed: %s would keep its rclone.conf; to replace it, " ONE_BY_ONE,
@@ -265,7 +270,7 @@ static enum error_code check_others(const struct switching *switching, const Mha
     const char *lapses = switching->service->lapses;
     Mha__ServiceOffer question = MHA__SERVICE_OFFER__INIT;
     bool moves = changes_setting(switching, "repository") || changes_setting(switching, "port"), changed;
-    char stale[16];
+    char stale[16], own[sizeof switching->offer.repository];
 
     if (lapses && status->n_nodes > 1 && !option_is_given(switching->line, lapses) &&
         access(member->file, F_OK) != 0 && jobs_host_get(member, lapses, stale, sizeof stale))
@@ -287,7 +292,8 @@ static enum error_code check_others(const struct switching *switching, const Mha
                 "nothing was changed, because %s could not follow: %s\nCorrect that, or " ONE_BY_ONE,
                 node->name, why.text);
     }
-    return ERR_OK;
+    get_setting(switching, "repository", own, sizeof own);
+    return own[0] && changes_setting(switching, "repository") ? refuse_move(status->self, own, err) : ERR_OK;
 }
 
 static enum error_code switch_all(struct switching *switching, const Mha__StatusReply *status,

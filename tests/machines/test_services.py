@@ -68,6 +68,7 @@ def switch_all_on(hosts, db1, db2, arb):
 
     db1.shell(TOOLS)
     assert "lacks" in incomplete(db1, ON + "backups --repository " + SHARE)
+    refused(db1, ON + "backups --repository /var/tmp", "nothing was changed: db1 backs up to " + SHARE)
     db2.shell(TOOLS + "; mount -t tmpfs none " + SHARE)
     assert "sees no backups" in incomplete(db1, ON + "backups")
     assert not db2.shell("ls -A %s; umount %s; find /etc/mha4rdb -name 'backup.*'" % (SHARE, SHARE))

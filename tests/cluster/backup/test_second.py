@@ -10,7 +10,7 @@ import pytest
 from bed import faults
 from bed.backup import SERVICE, Backups
 from bed.s3 import S3
-from test_repository import begin, check_latest, refused, write, write_until
+from test_repository import begin, check_latest, refused, stop_services, write, write_until
 
 pytestmark = pytest.mark.full
 TICKS = "SELECT i FROM shop.tick ORDER BY i"
@@ -103,9 +103,20 @@ def test_the_key_is_changed_without_a_gap(make_cluster, kind):
     for node in cluster.data:
         node.host.file("etc/backup-second.conf.off", "keep_days = 90;\ninterval_s = 1;\nverify_days = 0;\n")
     add_second(backups, new)
+
+    # Too early: until it has a copy, nothing that is written next could be restored.
+    stop_services(backups)
+    manifest, = pathlib.Path(new).glob("shop/line-*/copy/*/manifest.json")
+    manifest.rename(new + "/manifest.json")
+    assert "has no usable copy yet" in refused(backups, "init", new) and old in pathlib.Path(backups.conf(cluster.data[0])).read_text()
+    os.rename(new + "/manifest.json", manifest)
+    for node in cluster.data:
+        node.host.start(SERVICE)
+
     for node in cluster.other(primary), primary:
         write(cluster)
-        assert "keep_days 90" in backups.mhactl("backup", "init", new, node=node).stdout
+        said = backups.mhactl("backup", "init", new, node=node).stdout
+        assert "keep_days 90" in said and "no longer backs up to " + old in said
         node.host.stop(SERVICE)  # as systemd would be asked to
         node.host.start(SERVICE)
     write_until(backups, "it is the only one", lambda: backups.state()["repository"] == new and backups.state()["ok"] and not second(backups))
