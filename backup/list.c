@@ -63,6 +63,7 @@ struct range {
     size_t run;              /* the first piece of its part of the chain */
     uint64_t from_us, to_us; /* from the first whole second after the copy; that can lie after `to_us` */
     const struct gap *gap;   /* at which it ends; NULL: where the pieces do */
+    bool last_run;
 };
 
 static struct range range_of(const struct listed_copy *copy, const struct manifest *manifest,
@@ -71,13 +72,19 @@ static struct range range_of(const struct listed_copy *copy, const struct manife
     const struct line *line = copy->line;
     struct piece_range run = chain_run(line->pieces, line->piece_count, copy->needs.first);
     struct range range = {run.first, copy->ended_us + SECOND_US, line->pieces[run.last].time_us,
-                          gaps_first_for(gaps, manifest, NULL)};
+                          gaps_first_for(gaps, manifest, NULL), run.last + 1 == line->piece_count};
 
-    if (range.gap && range.gap->time_us >= range.to_us + SECOND_US && run.last + 1 < line->piece_count)
+    if (range.gap && range.gap->time_us >= range.to_us + SECOND_US && !range.last_run)
         range.gap = NULL;
     if (range.gap)
         range.to_us = MIN(range.to_us, range.gap->time_us);
     return range;
+}
+
+/* The log has all that the copy has, but ends before the copy did: no time leads to both. */
+static bool has_only_latest(const struct range *range)
+{
+    return range->last_run && !range->gap && range->from_us / SECOND_US > range->to_us / SECOND_US;
 }
 
 /* Reports *last, unless `next` continues it. `next` is NULL after the last copy. */
@@ -93,9 +100,9 @@ static void add_range(json_t *ranges, json_t *gaps, struct range *last, const st
         return;
     }
     if (last->from_us && (!last->gap || last->from_us <= last->gap->time_us + 2 * SECOND_US))
-        json_array_append_new(ranges,
-                              json_pack("{so so}", "from", moment_json(MIN(last->from_us, last->to_us)), "to",
-                                        moment_json(last->to_us)));
+        json_array_append_new(
+            ranges, json_pack("{so so sb}", "from", moment_json(MIN(last->from_us, last->to_us)), "to",
+                              moment_json(last->to_us), "only_latest", has_only_latest(last)));
     if (last->gap)
         json_array_append_new(gaps, json_pack("{so so si ss}", "from", moment_json(last->gap->time_us), "to",
                                               moment_json(next ? next->from_us : 0), "pieces", 0, "cause",
@@ -198,7 +205,10 @@ static void print_line(const json_t *line)
     printf("\nline %lld%s\n", number_of(line, "number"),
            json_is_true(json_object_get(line, "current")) ? " (current)" : "");
     for (i = 0; (item = json_array_get(json_object_get(line, "ranges"), i)); i++)
-        printf("  restorable  %s to %s\n", text_of(item, "from"), text_of(item, "to"));
+        if (json_is_true(json_object_get(item, "only_latest")))
+            printf("  restorable  only with --to latest, which is %s\n", text_of(item, "to"));
+        else
+            printf("  restorable  %s to %s\n", text_of(item, "from"), text_of(item, "to"));
     if (i == 0)
         printf("  restorable  nothing: there is no usable copy\n");
     for (i = 0; (item = json_array_get(json_object_get(line, "gaps"), i)); i++)

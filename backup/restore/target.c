@@ -144,8 +144,8 @@ static enum error_code refuse_gap(const struct line *line, size_t next, struct e
     bool missing = chain_follows_gap(line->pieces, next);
 
     if (next == 0)
-        return error_set(err, ERR_REFUSED, "the log of line %u begins later, at %s", line->name.number,
-                         moment_format(line->pieces[0].time_us).text);
+        return error_set(err, ERR_REFUSED, "the log of line %u begins later, just after %s",
+                         line->name.number, moment_format(line->pieces[0].time_us).text);
     return error_set(err, ERR_REFUSED, "piece %" PRIu64 " of line %u is %s",
                      line->pieces[next].number - missing, line->name.number, missing ? "missing" : "damaged");
 }

@@ -13,7 +13,7 @@ import time
 import pytest
 
 from bed import faults
-from bed.backup import SERVICE, Backups
+from bed.backup import SCRIPT, SERVICE, Backups
 from bed.s3 import S3
 from tiers import SERVERS
 
@@ -391,3 +391,18 @@ def test_a_restore_goes_on_where_a_connection_breaks(make_cluster):
     with backups.restored("latest", "--from", s3.repository, "--key", backups.key, "--rclone-config", cutting) as server:
         assert server.query("SELECT i FROM shop.tick")
     assert s3.host.log("cutter").count("cut\n") >= 2
+
+
+def test_what_the_list_offers_just_after_the_first_copy(cluster):
+    """The log has not gone past the copy's end, so no time can be reached yet."""
+    backups = Backups(cluster, verify_days=0, interval_s=300)
+    begin(cluster)
+    backups.begin()
+    span, = listed(backups)[0]["ranges"]
+    assert span["only_latest"] and "only with --to latest" in backups.mhactl("backup", "list").stdout
+    with backups.restored("latest") as server:
+        assert not server.query("SELECT i FROM shop.tick")
+
+    # The script's --from is the cluster's folder, and mhactl's the one above.
+    by_hand = subprocess.run(["bash", SCRIPT, "--from", backups.repository, backups.key, backups.new_directory()], text=True, capture_output=True)
+    assert by_hand.returncode == 1 and by_hand.stderr.count("\n") == 1 and "--from " + backups.folder in by_hand.stderr
