@@ -267,6 +267,25 @@ static enum error_code put_back(struct renewal *renewal, bool loaded, struct err
     return error_prefix(err, renewal->back->count ? "the old certificate stays" : "the renewal failed");
 }
 
+/* Applications that verify the server by one of them would be refused. */
+static void print_dropped_names(const struct renewal *renewal, FILE *out)
+{
+    const char *kept = SPRINTF(" %s ", renewal->facts.names);
+    struct text dropped = {0};
+    struct x509_facts old = {0};
+
+    x509_describe(renewal->member->use.pem.data, 0, &old);
+    for (char *rest, *name = strtok_r(old.names, " ", &rest); name; name = strtok_r(NULL, " ", &rest))
+        if (!strstr(kept, SPRINTF(" %s ", name)))
+            text_add(&dropped, " %s", name);
+    if (dropped.size)
+        fprintf(out,
+                "It no longer names%s; if applications connect that way, renew again with --tls-name for "
+                "every further name.\n",
+                dropped.data);
+    text_free(&dropped);
+}
+
 static enum error_code carry_out(struct renewal *renewal, FILE *out, struct error *err)
 {
     const struct tls_member *member = renewal->member;
@@ -281,6 +300,8 @@ static enum error_code carry_out(struct renewal *renewal, FILE *out, struct erro
     TRY(tls_member_do(names, false, NULL, err));
     fprintf(out, "The server %s a certificate for %s, valid until %s.\n",
             renewal->loads ? "presents" : "will present", renewal->facts.names, renewal->facts.until);
+    if (member->spec.tls.server[0])
+        print_dropped_names(renewal, out);
     if (member->host.runs && (!renewal->loads || (member->spec.galera.encrypted && !renewal->galera_loads)))
         fprintf(out,
                 "%s takes another file only when it starts. Once all database hosts have got this far, "
