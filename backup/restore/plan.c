@@ -246,7 +246,7 @@ void restore_print_plan(const struct restore_plan *plan)
     if (plan->kept[0])
         printf("The last transaction kept is %s\n", plan->kept);
     if (plan->removed[0])
-        printf("The first one removed is %s\n", plan->removed);
+        printf("The first one not restored is %s\n", plan->removed);
     if (plan->manifest.uncovered[0])
         printf("The backup does not cover %s\n", plan->manifest.uncovered);
     if (plan->manifest.is_unsigned || plan->log_unsigned)

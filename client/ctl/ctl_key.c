@@ -63,7 +63,7 @@ enum error_code key_write(const char *path, const char *text, unsigned mode, con
 
     if (fd < 0 && errno == EEXIST)
         return error_set(err, ERR_REFUSED,
-                         "%s: already exists and was not overwritten: members with the old key would be cut "
+                         "%s: already exists and was not overwritten: whoever needs that key would be cut "
                          "off; to replace it, remove it first",
                          path);
     if (fd < 0)

@@ -84,7 +84,7 @@ static void explain_refusal(const struct listener *listener, const Mha__ControlR
     else if (listener->remote && role_parse(asked->visitor->role, &own) && own >= role_needed(asked))
         snprintf(why, WHY_BYTES,
                  "remote admin access is disabled here; run the command as root on a database host, or set "
-                 "remote_admin = true in agent.conf");
+                 "remote_admin = true in agent.conf and restart the agent");
     else
         role_explain(asked, role, listener->remote, why, WHY_BYTES);
 }

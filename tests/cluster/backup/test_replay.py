@@ -273,7 +273,7 @@ def test_a_failed_replay_names_the_last_target_and_can_skip(make_cluster, kind):
     site.wait_archived()
     first = re.search(r"shop.unlogged' doesn't exist.*the last target that works is --to before:(\S+);.* add --skip \1$", site.refused("latest"))[1]
     assert site.items("before:" + first) == [1, 2]
-    assert re.search("kept is .*inserts into shop.item\nThe first one removed is %s .*inserts into shop.unlogged" % first, site.printed)
+    assert re.search("kept is .*inserts into shop.item\nThe first one not restored is %s .*inserts into shop.unlogged" % first, site.printed)
     second = re.search(r"extend --skip by (,\S+)$", site.refused("latest", "--skip", first))[1]
     assert site.items("latest", "--skip", first + second) == [1, 2, 3]
     assert "nothing to skip" in site.refused("before:" + first, "--skip", first)
@@ -308,7 +308,7 @@ def test_a_time_is_before_every_transaction_that_was_open(make_cluster, kind):
     site.sql("DROP TABLE shop.item")
     site.wait_archived()
     assert site.items(target) == [1, 2]
-    assert re.search("The first one removed is .*(deletes from shop.item|2 deleted)", site.printed)
+    assert re.search("The first one not restored is .*(deletes from shop.item|2 deleted)", site.printed)
     shown = re.findall(r"(?m)^(\S+Z) +before:", site.mhactl("backup", "find", "--since", "1h").stdout)[-1]
     assert site.items(shown) == []
     if kind != "postgresql":
