@@ -1,6 +1,7 @@
 /* Callbacks read step.input between two steps, so it never points to a report that has been freed.
  * The dbworker is played by this very program. */
 #include <CUnit/Basic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -120,7 +121,7 @@ int main(int argc, char **argv)
 
     if (argc > 1)
         return play_worker();
-    set_up_agent(argv[0]);
+    set_up_agent(getenv("MHA_SELF") ?: argv[0]);
     CU_initialize_registry();
     suite = CU_add_suite("the input between two steps", NULL, NULL);
     CU_add_test(suite, "the report of a peer", test_the_report_of_a_peer);

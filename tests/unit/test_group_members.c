@@ -120,6 +120,13 @@ static struct node *follower(struct node nodes[3])
     return leader(nodes, 3) == &nodes[0] ? &nodes[1] : &nodes[0];
 }
 
+static bool leader_advises_replacing(struct node *nodes, unsigned count)
+{
+    const struct node *lead = leader_now(nodes, count);
+
+    return lead && strstr(trouble(lead, awaited, NULL), "mhactl member replace");
+}
+
 /* A data node or the arbiter lost its directory, and comes back as a new member whose vote counts. */
 static void wiped_comes_back(unsigned entries, bool arbiter)
 {
@@ -133,10 +140,11 @@ static void wiped_comes_back(unsigned entries, bool arbiter)
     wiped = arbiter ? &nodes[2] : follower(nodes);
     old = group_id(wiped->group);
     wipe(wiped);
+    awaited = wiped->name;
+    CU_ASSERT(wait_until(leader_advises_replacing, nodes, 3, WAIT_MS));
     run_ms(300);
     CU_ASSERT(!group_formed(wiped->group));
     CU_ASSERT_PTR_NOT_NULL(strstr(group_forming(wiped->group), "mhactl member replace"));
-    CU_ASSERT_PTR_NOT_NULL(strstr(trouble(leader(nodes, 3), wiped->name, NULL), "mhactl member replace"));
     CU_ASSERT_EQUAL(wiped->applied_count, 0);
     replace(nodes, 3, wiped);
     CU_ASSERT_NOT_EQUAL(group_id(wiped->group), old);
