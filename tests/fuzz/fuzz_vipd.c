@@ -44,6 +44,7 @@ static void check_packet(const struct packet_request *request)
         lease.address = address;
         lease.epoch = request->epoch;
         lease.deadline_us = request->deadline_us;
+        lease.members_heard = request->members_heard;
     } else if (request->kind == PACKET_RELEASE) {
         message.body_case = MHA__VIP_REQUEST__BODY_RELEASE;
         message.release = &release;

@@ -139,6 +139,8 @@ void task_run(struct task *task, task_job job, void *context)
         job(context);
         return;
     }
+    if (task != &worker.requests->task)
+        return; /* a visit, which would connect to whatever the input names */
     FUZZ_CHECK(worker.ops.running.id != 0, "an operation has a number");
     FUZZ_CHECK(memchr(worker.ops.running.order.host, 0, sizeof worker.ops.running.order.host) &&
                    memchr(worker.ops.running.order.node, 0, sizeof worker.ops.running.order.node),
