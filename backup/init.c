@@ -200,11 +200,10 @@ static enum error_code check_second_has_copy(const struct init *init, struct rep
     inventory_free(&inventory);
     if (code != ERR_OK || has)
         return code;
-    return error_set(
-        err, ERR_REFUSED,
-        "nothing was changed: %s has no usable copy yet; wait for the one that `mhactl status` shows, "
-        "or run `mhactl backup now --second` on a replica",
-        init->settings->repository);
+    return error_set(err, ERR_REFUSED,
+                     "nothing was changed: %s has no usable copy yet; wait until `mhactl status` shows one, "
+                     "or run `mhactl backup now --second` on a replica",
+                     init->settings->repository);
 }
 
 static enum error_code read_repository(void *context, struct error *err)
@@ -255,9 +254,13 @@ static enum error_code choose_identity(struct init *init, struct error *err)
     struct backup_settings *settings = init->settings;
     const Mha__StatusReply *status = init->reply->status;
     const char *owner = init->found->owner.identity, *user = NULL;
-    const char *remedy = init->purpose == FOR_HOST ? "add --take-over" /* which only `backup init` has */
-                                                   : SPRINTF("run `mhactl backup init %s --take-over`",
-                                                             PASTED(SHELL, settings->repository));
+    /* Only `backup init` has that option. Without the other files it would use this host's old ones. */
+    const char *remedy =
+        init->purpose == FOR_HOST
+            ? "add --take-over"
+            : SPRINTF("run `mhactl backup init %s --take-over%s%s`", PASTED(SHELL, settings->repository),
+                      init->command->options.key ? " --key FILE" : "",
+                      init->command->options.rclone_config ? " --rclone-config FILE" : "");
     bool take_over = init->command->options.take_over;
     bool shared = init->second && strcmp(init->second->settings.identity, owner) == 0;
     uint64_t random[2];
@@ -515,7 +518,8 @@ static enum error_code run_steps(struct init *init, struct error *err)
         TRY(command_work_as((struct command_user){geteuid(), getegid()}, end_second, init->second, err));
     TRY(write_settings(init, err));
     if (left[0] && strcmp(left, init->settings->repository) != 0)
-        printf("This host no longer backs up to %s. What is there stays, and can be restored with --from.\n",
+        printf("This host no longer backs up to %s. What is there stays, and can be restored with --from and "
+               "its key.\n",
                left);
     if (init->command->options.new_key)
         tell_to_save_key(init);

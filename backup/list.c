@@ -206,7 +206,8 @@ static void print_line(const json_t *line)
            json_is_true(json_object_get(line, "current")) ? " (current)" : "");
     for (i = 0; (item = json_array_get(json_object_get(line, "ranges"), i)); i++)
         if (json_is_true(json_object_get(item, "only_latest")))
-            printf("  restorable  only with --to latest, which is %s\n", text_of(item, "to"));
+            printf("  restorable  only with --to latest --line %lld (the log ends at %s)\n",
+                   number_of(line, "number"), text_of(item, "to"));
         else
             printf("  restorable  %s to %s\n", text_of(item, "from"), text_of(item, "to"));
     if (i == 0)

@@ -29,7 +29,7 @@ fi
 [[ $# == [23] ]] || fail "usage: bash restore-by-hand.sh [--from FOLDER] KEY DIRECTORY [STOP]"
 type age zstd >/dev/null || fail "install age and zstd"
 for below in "$repository"/*/owner; do
-    [[ -d $repository/owner ]] || fail "$repository is above the cluster's folder; name that, as in: --from ${below%/owner}"
+    [[ -d $repository/owner ]] || fail "$repository is above the cluster's folder; name that folder instead: --from ${below%/owner}"
 done
 cluster=${CLUSTER:-${repository##*/}}
 into=$(realpath -m "$2")

@@ -63,8 +63,8 @@ enum error_code key_write(const char *path, const char *text, unsigned mode, con
 
     if (fd < 0 && errno == EEXIST)
         return error_set(err, ERR_REFUSED,
-                         "%s: already exists and was not overwritten: whoever needs that key would be cut "
-                         "off; to replace it, remove it first",
+                         "%s: already exists and was not overwritten: anyone who uses that key would be "
+                         "locked out; to replace it, remove it first",
                          path);
     if (fd < 0)
         return error_set(

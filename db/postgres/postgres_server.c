@@ -229,8 +229,8 @@ enum error_code pg_stop_fast(struct pg_session *session, uint64_t wait_us, struc
     if (!server_process_attach(&postmaster, pg_session_postmaster(session)))
         return error_set(err, ERR_IO, "cannot find the server's process");
     code = pg_run(session, "SELECT pg_sleep(60) FROM mha4rdb.stop_server('fast')", NULL, err);
-    /* The shutdown ends this session, and then the shell that has sent the signal. If that was still there, the
-     * statement fails first. */
+    /* The shutdown ends this session, and then the shell that has sent the signal. If the shell is still running,
+     * the statement fails first. */
     if (code == ERR_IO || (code == ERR_REFUSED && pg_run(session, "SELECT", NULL, NULL) == ERR_IO))
         code = ERR_OK;
     while (code == ERR_OK && !server_process_is_dead(&postmaster) && clock_now_us() < until_us)

@@ -1,6 +1,7 @@
 """A host is one unit: one command switches a service on for the cluster, and `join` brings them all along."""
 
 import json
+import re
 
 import pytest
 
@@ -69,6 +70,8 @@ def switch_all_on(hosts, db1, db2, arb):
     db1.shell(TOOLS)
     assert "lacks" in incomplete(db1, ON + "backups --repository " + SHARE)
     refused(db1, ON + "backups --repository /var/tmp", "nothing was changed: db1 backs up to " + SHARE)
+    assert "no longer backs up to " + SHARE in db1.shell(ON + "backups --here --repository /var/tmp")
+    db1.shell(re.search("run `(.*)`", incomplete(db1, ON + "backups --here --repository " + SHARE))[1])
     db2.shell(TOOLS + "; mount -t tmpfs none " + SHARE)
     assert "sees no backups" in incomplete(db1, ON + "backups")
     assert not db2.shell("ls -A %s; umount %s; find /etc/mha4rdb -name 'backup.*'" % (SHARE, SHARE))

@@ -171,7 +171,7 @@ const struct service services[] = {
               .own = " remote revoked tags log_level observe_socket hooks_state "},
      .defaults = "listeners = " GATE_LISTENERS ";",
      .spared = true, /* balancers would take the pause for a failure */
-     .by_hand = "mhactl service on gate --here"},
+     .by_hand = "copy " FILES_GATE " to it, then: systemctl enable --now mha4rdb-gate"},
     {.name = "remote",
      .daemon = {FILES_GATE, "mha4rdb-remote.service", "mha4rdb-remote", "/usr/sbin/mha4rdb-gate", "-r",
                 FILES_CLIENT_KEY},

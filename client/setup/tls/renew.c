@@ -280,8 +280,8 @@ static void print_dropped_names(const struct renewal *renewal, FILE *out)
             text_add(&dropped, " %s", name);
     if (dropped.size)
         fprintf(out,
-                "It no longer names%s; if applications connect that way, renew again with --tls-name for "
-                "every further name.\n",
+                "It no longer names%s; if applications connect that way, renew again with all names "
+                "(--tls-name replaces the list).\n",
                 dropped.data);
     text_free(&dropped);
 }

@@ -399,8 +399,8 @@ def test_what_the_list_offers_just_after_the_first_copy(cluster):
     begin(cluster)
     backups.begin()
     span, = listed(backups)[0]["ranges"]
-    assert span["only_latest"] and "only with --to latest" in backups.mhactl("backup", "list").stdout
-    with backups.restored("latest") as server:
+    assert span["only_latest"] and "only with --to latest --line 1" in backups.mhactl("backup", "list").stdout
+    with backups.restored("latest", "--line", "1") as server:
         assert not server.query("SELECT i FROM shop.tick")
 
     # The script's --from is the cluster's folder, and mhactl's the one above.
