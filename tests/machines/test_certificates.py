@@ -53,8 +53,8 @@ def test_certificates_and_their_ca_are_replaced(hosts, server, tmp_path):
 
     certificate, kept = presented(hosts, db1), db1.read(OURS)
     assert "PRIVATE KEY" not in db1.shell("mhactl certificate renew --dry-run")
-    assert "no longer names db.example.com;" in db2.shell("mhactl certificate renew --tls-name " + LATER)
-    assert "no longer" not in db2.shell("mhactl certificate renew --tls-name %s --tls-name db.example.com" % LATER)
+    assert "no longer names db.example.com;" in db2.shell("mhactl certificate renew --tls-name new.example.com")
+    assert "no longer" not in db2.shell("mhactl certificate renew --tls-name new.example.com --tls-name db.example.com")
     db1.shell("chgrp mha4rdb /etc/mha4rdb; chmod 750 /etc/mha4rdb")
     assert "old certificate" in refusal(db1, "mhactl certificate renew")
     db1.shell("chmod 755 /etc/mha4rdb")
