@@ -116,6 +116,8 @@ static void check_agent(const char *path)
     FUZZ_CHECK(settings.listen[0] && settings.data_dir[0] && settings.database.kind &&
                    settings.database.start[0],
                "what is needed is there");
+    FUZZ_CHECK(memchr(settings.database.stop, 0, sizeof settings.database.stop),
+               "a text ends within its field");
     FUZZ_CHECK(settings.switchover_timeout_ms >= 100 && settings.switchover_timeout_ms <= 600000 &&
                    settings.pause_length_ms >= 1000 && settings.pause_length_ms <= 600000 &&
                    settings.database.port > 0 && settings.database.port < 65536 &&
