@@ -147,6 +147,8 @@ class Ageing(chaos.Chaos):
 
     def pass_day(self, day):
         """With it come a copy, pruning and the schedule's run."""
+        if self.options.server == "postgresql":  # as on any real day: a copy needs the WAL from its checkpoint's segment on
+            self.holder().server.query("SELECT pg_switch_wal(); CHECKPOINT")
         for node in self.cluster.nodes.values():
             node.clock.jump(day * DAY_S)
         for node in self.cluster.data * (self.options.server != "postgresql"):
