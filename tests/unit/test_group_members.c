@@ -145,6 +145,7 @@ static void wiped_comes_back(unsigned entries, bool arbiter)
     run_ms(300);
     CU_ASSERT(!group_formed(wiped->group));
     CU_ASSERT_PTR_NOT_NULL(strstr(group_forming(wiped->group), "mhactl member replace"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(trouble(leader(nodes, 3), wiped->name, NULL), "mhactl member replace"));
     CU_ASSERT_EQUAL(wiped->applied_count, 0);
     replace(nodes, 3, wiped);
     CU_ASSERT_NOT_EQUAL(group_id(wiped->group), old);
