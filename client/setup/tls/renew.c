@@ -270,13 +270,12 @@ static enum error_code put_back(struct renewal *renewal, bool loaded, struct err
 /* Applications that verify the server by one of them would be refused. */
 static void print_dropped_names(const struct renewal *renewal, FILE *out)
 {
-    const char *kept = SPRINTF(" %s ", renewal->facts.names);
     struct text dropped = {0};
     struct x509_facts old = {0};
 
     x509_describe(renewal->member->use.pem.data, 0, &old);
     for (char *rest, *name = strtok_r(old.names, " ", &rest); name; name = strtok_r(NULL, " ", &rest))
-        if (!strstr(kept, SPRINTF(" %s ", name)))
+        if (!text_has_word(renewal->facts.names, name))
             text_add(&dropped, " %s", name);
     if (dropped.size)
         fprintf(out,

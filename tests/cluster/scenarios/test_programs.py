@@ -10,6 +10,7 @@ from bed.cluster import sleep_ms
 from bed.faults import out_of_descriptors, processor_s, stands_still
 from bed.host import wait_for
 from bed.server import settle
+from bed.settings import PORT
 from scenario import NEEDS_THIRD, scenario
 from steps import ELECTION_MS, Stalls, fail_over, gap_ms, in_sync, kill_database, logs, recorded, rejoin, rewrite
 
@@ -93,7 +94,7 @@ def test_07_agent_out_of_descriptors(cluster):
     with socket.socket(socket.AF_UNIX) as operator, wire.socket_in(old.host.pid, family) as peer:
         with out_of_descriptors(pid):
             operator.connect(old.control)
-            peer.connect((old.host.address, 7420))
+            peer.connect((old.host.address, PORT))
             wait_for("it says so", lambda: "Too many open files" in old.host.log("agent"), 5)
             before = processor_s(pid)
             sleep_ms(3 * ELECTION_MS)
