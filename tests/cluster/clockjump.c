@@ -1,6 +1,7 @@
 /* clockjump.so - LD_PRELOAD: a wall clock that is wrong by as many seconds as the first bytes of the file
- * CLOCKJUMP_FILE say (a signed 64-bit number, read at each look at the clock). The monotonic clocks are left
- * alone, and a wait until a moment of the wall clock lasts as long as it was meant to at its beginning. */
+ * CLOCKJUMP_FILE say (a signed 64-bit number, read at each look at the clock). A wait until a moment of the wall
+ * clock lasts as long as it was meant to at its beginning. The monotonic clocks are left alone, except that
+ * CLOCK_BOOTTIME is ahead by the next such number, as after a suspend. */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -9,13 +10,15 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/timerfd.h>
 #include <time.h>
 #include <unistd.h>
 
-static int64_t nothing;
-static const volatile int64_t *seconds = &nothing;
+static int64_t nothing[2];
+static const volatile int64_t *seconds = nothing;
 
 __attribute__((constructor)) static void begin(void)
 {
@@ -36,7 +39,19 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 
     if (result == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
         out->tv_sec += *seconds;
+    if (result == 0 && clock == CLOCK_BOOTTIME)
+        out->tv_sec += seconds[1];
     return result;
+}
+
+/* Takes every timer for one of CLOCK_BOOTTIME, as those of the daemons are. */
+int timerfd_settime(int fd, int flags, const struct itimerspec *at, struct itimerspec *before)
+{
+    struct itimerspec real = *at;
+
+    if (flags & TFD_TIMER_ABSTIME && real.it_value.tv_sec)
+        real.it_value.tv_sec = MAX(real.it_value.tv_sec - seconds[1], 1);
+    return (int)syscall(SYS_timerfd_settime, fd, flags, &real, before);
 }
 
 int gettimeofday(struct timeval *restrict out, void *restrict zone)

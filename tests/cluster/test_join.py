@@ -133,6 +133,27 @@ def test_a_code_is_for_one_host_and_gives_what_its_kind_needs(cluster, hosts):
     assert ask(cluster, one, invite(cluster))["error"] == ""
 
 
+@pytest.mark.full
+def test_codes_expire_and_make_room_for_new_ones(make_cluster):
+    cluster = make_cluster(data=("db1",), arbiter=None, clocks=True)
+    node = cluster.begin(writer=False)
+    host = Host(cluster.run, "one", 51, cluster.switch)
+    codes = [invite(cluster) for _ in range(16)]
+    refused = cluster.mhactl("invite", node=node)
+    assert refused.returncode == 1 and "too many codes" in refused.stderr, refused
+
+    node.clock.suspended_for(15 * 60)
+    late = ask(cluster, host, codes[0])
+    assert "has expired" in late["error"] and "mhactl invite" in late["error"] and not late["key"]
+    assert ask(cluster, host, invite(cluster))["key"] == cluster.key.strip()
+    assert "does not know this code" in ask(cluster, host, codes[0])["error"]
+    assert "has expired" in ask(cluster, host, codes[2])["error"]
+
+    node.clock.suspended_for(60 * 60)
+    invite(cluster)  # sets the timer
+    assert "does not know this code" in ask(cluster, host, codes[-1])["error"]
+
+
 def test_two_hosts_with_one_code_at_once(cluster, hosts):
     """One of them gets the settings, the other hears who."""
     for _ in range(5):

@@ -216,7 +216,7 @@ def out_of_descriptors(pid):
 
 
 class Clock:
-    """The wall clock of one host, as its programs see it; the monotonic clocks stay what they are."""
+    """The wall clock of one host, as its programs see it."""
 
     def __init__(self, run, name):
         self.library = run.program("tests/cluster/clockjump.so")
@@ -230,6 +230,11 @@ class Clock:
         self.seconds = seconds
         with open(self.path, "r+b") as f:
             f.write(struct.pack("=q", seconds))
+
+    def suspended_for(self, seconds):
+        """CLOCK_BOOTTIME is ahead by so many seconds from now on. A timer that is set already does not notice."""
+        with open(self.path, "r+b") as f:
+            f.write(struct.pack("=qq", self.seconds, seconds))
 
     def environment(self):
         return {"LD_PRELOAD": self.library, "CLOCKJUMP_FILE": self.path}
