@@ -1,6 +1,5 @@
 """mha4rdb-hooks on a real cluster, with scripts as users of other tools have them."""
 
-import concurrent.futures
 import json
 import os
 import signal
@@ -87,6 +86,7 @@ echo "$MHA4RDB_EVENT_ID" >>{told}/own
     "may-we": """#!/bin/sh
 echo "from $MHA4RDB_OLD_PRIMARY to $MHA4RDB_NEW_PRIMARY" >>{told}/may-we
 [ ! -e {told}/slow ] || sleep 1000
+[ ! -e {told}/fatal ] || kill -KILL $PPID
 [ ! -e {told}/backup ] || {{ echo "a backup is under way"; exit 1; }}
 """,
 }
@@ -150,13 +150,9 @@ def refuse_switchovers(cluster, old, new):
     old.host.signal("hooks", signal.SIGCONT)
     assert told(old, "may-we") == ["from %s to %s" % (old.name, new.name)] * 2
 
-    mark(old, "slow", True)
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        asked = pool.submit(refused, cluster, old, "mha4rdb-hooks has exited")
-        wait_for("the hook runs", lambda: len(told(old, "may-we")) == 3, 10)
-        old.host.kill("hooks")
-        asked.result()
-    mark(old, "slow", False)
+    mark(old, "fatal", True)
+    refused(cluster, old, "mha4rdb-hooks has exited")
+    mark(old, "fatal", False)
     old.host.start("hooks")
     wait_for("it listens again", lambda: old.host.log("hooks").count("notice: version ") == 2, 10)
 
