@@ -8,7 +8,7 @@ import re
 import subprocess
 
 import pytest
-from postgresql_server import HBA, REPLICATION_USER
+from postgresql_server import HBA, REPLICATION_USER, program
 from sql_server import SERVER_UID, give
 from test_check_postgresql import Node, names
 
@@ -118,8 +118,10 @@ def test_valid_values_with_which_it_would_not_start(node):
     """Too few huge pages (https://github.com/autobase-tech/autobase/issues/602), too little memory, and settings that do not go together."""
     path = os.path.join(node.server.data, CONF)
     correct_lines = lines(path)
+    with open(program("postgres"), "rb") as f:  # no size is valid in a build with old kernel headers, such as conda-forge's
+        sized = [] if b"must be 0 on this platform" in f.read() else [("huge_page_size = 1GB\nhuge_pages = true", "huge pages")]
     for line, said in (("shared_buffers = 7TB", "of memory"), ("superuser_reserved_connections = 9000", "max_connections"),
-                       ("huge_page_size = 1GB\nhuge_pages = true", "huge pages"), ("huge_pages = on\nshared_buffers = 7TB", "huge pages")):
+                       *sized, ("huge_pages = on\nshared_buffers = 7TB", "huge pages")):
         with open(path, "w") as f:
             f.writelines(correct_lines)
         node.expect_nothing()
