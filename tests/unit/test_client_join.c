@@ -1,4 +1,5 @@
-/* When `mhactl join` has done what it promised, by the status of the host that joined. */
+/* When `mhactl join` has done what it promised, by the status of the host that joined; and what it makes of a site. */
+#include "client/ctl/joining.h"
 #include "client_situation.h"
 
 static struct situation it;
@@ -114,6 +115,33 @@ static void arbiter(void)
     says(JOIN_DONE, "arb is a member");
 }
 
+/* `text` is the error, or else what was printed. */
+static enum error_code join_older_agents(bool distant, unsigned vip_count)
+{
+    static struct joining joining;
+    struct ctl ctl = {.err = fmemopen(text, sizeof text, "w")};
+    Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
+    struct error err;
+    enum error_code code;
+
+    joining = (struct joining){.ctl = &ctl, .spec = {.site = {"west", distant}, .vip_count = vip_count}};
+    code = join_take_site(&joining, &reply, &err);
+    fclose(ctl.err);
+    if (code != ERR_OK)
+        snprintf(text, sizeof text, "%s", err.text);
+    return code;
+}
+
+static void site_among_agents_that_know_none(void)
+{
+    CU_ASSERT_EQUAL(join_older_agents(false, 0), ERR_OK);
+    CU_ASSERT_PTR_NOT_NULL(strstr(text, "counts only once all are upgraded"));
+    CU_ASSERT_EQUAL(join_older_agents(true, 0), ERR_REFUSED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(text, "would vote and acknowledge like any other; upgrade them first"));
+    CU_ASSERT_EQUAL(join_older_agents(false, 1), ERR_REFUSED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(text, "all hosts need the same virtual IP"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -127,6 +155,7 @@ int main(void)
     CU_add_test(suite, "database host as the third", database_host_as_the_third);
     CU_add_test(suite, "empty server without the logs", empty_server_without_the_logs);
     CU_add_test(suite, "arbiter", arbiter);
+    CU_add_test(suite, "a site among agents that know none", site_among_agents_that_know_none);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;
