@@ -2,7 +2,9 @@
 
 import concurrent.futures
 import re
+import select
 import signal
+import socket
 import subprocess
 import time
 
@@ -278,7 +280,12 @@ def test_fences_spare_a_state_transfer(make_node, make_worker):
     worker.wait(lambda o: o["galera"]["local_state"] == 2, 60)
     while worker.fresh()["galera"]["local_state"] == 2:
         client = donor.app()
-        worker.ask("fence", reason="test")
+        with socket.socket(socket.AF_UNIX) as logging_in:  # it may be the copy's
+            logging_in.connect(donor.socket)
+            assert logging_in.recv(1000)
+            worker.ask("fence", reason="test")
+            if worker.fresh()["galera"]["local_state"] == 2:
+                assert not select.select([logging_in], [], [], 0)[0]
         with pytest.raises(pymysql.OperationalError):
             client.query("SELECT 1")
     assert not joining.exception(), open(f"{donor.data}/mariabackup.backup.log").read()[-2000:]
