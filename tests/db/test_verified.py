@@ -14,6 +14,7 @@ from sql_server import REPLICATION_PASSWORD, SERVER_UID, give
 every_kind = pytest.mark.kinds("mariadb", "mysql", "postgresql")
 OURS, THEIRS, ENDING = Authority("our CA"), Authority("their CA"), Authority("a CA that ends", days=9)
 HOST = "127.0.0.1"
+ELSEWHERE = "127.0.0.2"  # MariaDB 11.8 does not compare a certificate's names with 127.0.0.1
 RENEW = "mhactl certificate renew   (as root on %s)"
 
 
@@ -105,15 +106,15 @@ def follow_in_vain(worker, other):
     return other.logins[said:]
 
 
-IMPOSTORS = {"another CA": lambda: THEIRS.issue(HOST), "another name": lambda: OURS.issue("192.0.2.1", "db9"),
-             "expired": lambda: OURS.issue(HOST, days=-1), "no TLS": lambda: None}
+IMPOSTORS = {"another CA": lambda host: THEIRS.issue(host), "another name": lambda _: OURS.issue("192.0.2.1", "db9"),
+             "expired": lambda host: OURS.issue(host, days=-1), "no TLS": lambda _: None}
 
 
 def meet_impostors(worker, impostor, cases):
     for case in cases:
-        other = impostor(worker.server, IMPOSTORS[case]())
+        other = impostor(worker.server, IMPOSTORS[case](ELSEWHERE), socket.create_server((ELSEWHERE, 0)))
         assert "replication-tls" in found(worker, source_host=other.host, source_port=other.port), case
-        visit(worker, other.host, other.port)
+        visit(worker, other.host, other.port, ELSEWHERE)
         follow_in_vain(worker, other)
         assert other.logins == [], case
 
@@ -216,7 +217,7 @@ def test_what_a_check_says_of_the_own_certificate(certified, attach):
     for case, cause in (("another CA", unknown), ("another name", "subjectAltName lacks " + HOST), ("expired", "it expired on")):
         if (case, server.kind) == ("expired", "mysql"):
             continue  # it would not load that
-        findings = after(IMPOSTORS[case]())
+        findings = after(IMPOSTORS[case](HOST))
         assert set(findings) == {"certificate-invalid", "replication-tls"} and cause in findings["certificate-invalid"]["problem"], findings
         assert all(f["fatal"] and f["remedy"].startswith("mhactl certificate renew") for f in findings.values())
 

@@ -97,7 +97,7 @@ def test_room_that_an_earlier_one_has_taken(make_node, left):
 @pytest.mark.kinds("mariadb")
 def test_disk_full_in_the_middle(make_node):
     """What the donor could not foresee: it counts InnoDB's files alone."""
-    primary, replica = make_node(1), make_node(2, mount_mb=150)
+    primary, replica = make_node(1), make_node(2, mount_mb=170)
     primary.open()
     fill(primary, 1)
     replica.follow(primary)
@@ -106,7 +106,7 @@ def test_disk_full_in_the_middle(make_node):
     diverge(replica)
     with primary.server.app() as connection, connection.cursor() as cursor:
         cursor.execute("CREATE TABLE shop.plain (v LONGBLOB) ENGINE = MyISAM")
-        for _ in range(140):
+        for _ in range(160):
             cursor.execute("INSERT INTO shop.plain VALUES (%s)", (os.urandom(1000000),))
     before = values(replica)
     assert "disk full" in replica.receive(primary).failed()
