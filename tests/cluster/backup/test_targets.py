@@ -102,7 +102,7 @@ def test_times_gaps_and_the_nearest_target(make_cluster, kind):
     assert "wrong key" in refused(backups, "restore", "--to", "latest", "--into", backups.new_directory(),
                                   "--from", backups.repository, "--key", other)
 
-    part = max(pathlib.Path(backups.copies()[-1]).iterdir(), key=lambda path: path.stat().st_size)
+    part = max((pathlib.Path(backups.copies()[-1]) / "parts").iterdir(), key=lambda path: path.stat().st_size)
     whole = part.read_bytes()
     part.write_bytes(whole[:-100] + bytes(100))
     assert restored_items(backups, "latest") == [1, 2, 3, 4, 5]  # from the earlier copy
