@@ -64,15 +64,15 @@ static const char *const texts[] = {
                            "mha4rdb.%' FROM information_schema.PROCESSLIST WHERE USER NOT IN ('system user', "
                            "'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Daemon')",
     /* DDL, which the other nodes apply even if it is killed here. $2: also a copy's sessions. The server hides
-     * wsrep_sst_auth, so those are all local ones that may take a backup's lock, and all that are still
-     * logging in. */
+     * wsrep_sst_auth, so those are all local ones that may take a backup's lock or are still logging in.
+     * Only a remote one's HOST has a port. */
     [STATEMENT_GALERA_SPARED] =
         "SELECT LEFT(CONCAT(',', GROUP_CONCAT(ID), ','), 4000) FROM information_schema.PROCESSLIST p WHERE "
         "p.USER NOT IN ('system user', ?1) AND LEFT(p.INFO, 4000) RLIKE '(?is)^(?>[[:space:]]|/[*].*?[*]/|"
         "SET[[:space:]]+STATEMENT[[:space:]].*?[[:space:]]FOR[[:space:]])*"
         "(ALTER|CREATE(?![a-z[:space:]]*TABLE.*SELECT)|DROP|GRANT|OPTIMIZE|RENAME|REPAIR|REVOKE|TRUNCATE)[[:"
         "space:]]' "
-        "OR $2 AND p.USER = 'unauthenticated user' "
+        "OR $2 AND p.USER = 'unauthenticated user' AND p.HOST NOT LIKE '%:%' "
         "OR $2 AND p.HOST = 'localhost' AND p.USER <> ?1 AND EXISTS (SELECT 1 FROM "
         "information_schema.USER_PRIVILEGES "
         "g WHERE g.PRIVILEGE_TYPE = 'RELOAD' AND LEFT(g.GRANTEE, CHAR_LENGTH(p.USER) + 3) = CONCAT('''', "

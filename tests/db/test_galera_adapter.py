@@ -278,18 +278,20 @@ def test_fences_spare_a_state_transfer(make_node, make_worker):
     donor.write()
     joining = meanwhile(lambda: joiner.join(donor).rows())  # a server ends with the thread that started it
     worker.wait(lambda o: o["galera"]["local_state"] == 2, 60)
+    spared = 0
     while worker.fresh()["galera"]["local_state"] == 2:
         client = donor.app()
-        with socket.socket(socket.AF_UNIX) as logging_in:  # it may be the copy's
-            logging_in.connect(donor.socket)
-            assert logging_in.recv(1000)
+        with socket.socket(socket.AF_UNIX) as local, socket.create_connection(("127.0.0.1", donor.port), 10) as remote:
+            local.connect(donor.socket)  # it may be the copy's
+            assert local.recv(1000) and remote.recv(1000)  # both are greeted, and have yet to log in
             worker.ask("fence", reason="test")
             if worker.fresh()["galera"]["local_state"] == 2:
-                assert not select.select([logging_in], [], [], 0)[0]
+                spared += 1
+                assert select.select([local, remote], [], [], 5)[0] == [remote]
         with pytest.raises(pymysql.OperationalError):
             client.query("SELECT 1")
     assert not joining.exception(), open(f"{donor.data}/mariabackup.backup.log").read()[-2000:]
-    assert joining.result() == 1
+    assert joining.result() == 1 and spared
     stays_up(worker)
 
 
