@@ -153,6 +153,7 @@ def refuse_switchovers(cluster, old, new):
     mark(old, "fatal", True)
     refused(cluster, old, "mha4rdb-hooks has exited")
     mark(old, "fatal", False)
+    old.host.kill("hooks")  # until it is reaped, it counts as running
     old.host.start("hooks")
     wait_for("it listens again", lambda: old.host.log("hooks").count("notice: version ") == 2, 10)
 

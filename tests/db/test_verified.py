@@ -139,9 +139,9 @@ def test_the_impostor_is_one_that_would_get_it(certified, attach, impostor):
     visit(worker, other.host, other.port)
     assert other.knows(REPLICATION_PASSWORD)
     worker.end()
-    worker, other = attach(server), impostor(server, OURS.issue(HOST))
+    worker, other = attach(server), impostor(server, OURS.issue(ELSEWHERE), socket.create_server((ELSEWHERE, 0)))
     assert any(b"mha4rdb_" in said for said in follow_in_vain(worker, other))
-    visit(worker, other.host, other.port)
+    visit(worker, other.host, other.port, ELSEWHERE)
     assert other.knows(REPLICATION_PASSWORD)
 
 

@@ -62,14 +62,15 @@ def test_a_table_that_has_just_been_imported(pair):
 @pytest.mark.full
 @pytest.mark.parametrize("same_series", [True, False])
 def test_upgrade_info_stays_if_it_is_true_of_the_copy(pair, same_series):
-    """No copy has this file either."""
+    """No copy has these files either."""
     primary, replica = pair
-    info = os.path.join(replica.server.data, "mysql_upgrade_info")
-    with open(info, "w") as file:
-        file.write(primary.server.value("VERSION()") if same_series else "99.1.0-MariaDB")
-    give(info, SERVER_UID)
+    info, other = (os.path.join(replica.server.data, name + "_upgrade_info") for name in ("mysql", "mariadb"))
+    for path, true in (info, same_series), (other, not same_series):
+        with open(path, "w") as file:
+            file.write(primary.server.value("VERSION()") if true else "99.1.0-MariaDB")
+        give(path, SERVER_UID)
     rebuild(replica, primary, f"{LIBEXEC}/mariadb-donate --user=root --socket={primary.server.socket}").done()
-    assert os.path.exists(info) == same_series
+    assert (os.path.exists(info), os.path.exists(other)) == (same_series, not same_series)
 
 
 def test_a_copy_without_it_fails(pair):

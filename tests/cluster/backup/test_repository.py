@@ -397,7 +397,7 @@ def test_what_the_list_offers_just_after_the_first_copy(make_cluster):
     """The log has not gone past the copy's end, so no time can be reached yet."""
     cluster = make_cluster(kind="mariadb", clocks=True)
     backups = Backups(cluster, verify_days=0, interval_s=300)
-    cluster.other(begin(cluster)).clock.jump(30)  # with equal clocks that depends on where in its second the copy ends
+    cluster.other(begin(cluster)).clock.jump(30)  # otherwise the log may reach the next whole second
     backups.begin()
     span, = listed(backups)[0]["ranges"]
     assert span["only_latest"] and "only with --to latest --line 1" in backups.mhactl("backup", "list").stdout

@@ -216,7 +216,7 @@ def out_of_descriptors(pid):
 
 
 class Clock:
-    """The wall clock of one host, as its programs see it."""
+    """The wall clock of one host and its time since booting, as its programs see them."""
 
     def __init__(self, run, name):
         self.library = run.program("tests/cluster/clockjump.so")
