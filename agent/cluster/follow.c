@@ -310,6 +310,20 @@ static void wait_for_rebuild(const struct policy_input *input, struct policy_out
         primary->name, input->self->name, missing.ranges);
 }
 
+/* What it received last may be newer than the primary's report. true: a later one may still show it. */
+static bool awaits_later_report(struct policy_tracker *tracker, const struct policy_input *input,
+                                struct policy_output *output, const Mha__DbObservation *theirs)
+{
+    if (!policy_holds(input->db->received, theirs->executed))
+        return false;
+    if (!tracker->ahead_since_us)
+        tracker->ahead_since_us = input->now_us;
+    if (input->now_us - tracker->ahead_since_us >= input->settings.election_us)
+        return false;
+    policy_wake_at(output, tracker->ahead_since_us + input->settings.election_us);
+    return true;
+}
+
 /* true: it is to receive nothing: with the primary's newest record it could not be told from one that has
  * all. Its errant transactions cannot be identified or saved: an operator decides. */
 static bool has_other_history(struct policy_tracker *tracker, const struct policy_input *input,
@@ -448,7 +462,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         has_other_history(tracker, input, output, primary))
         return;
     if (told)
-        tracker->own_mark_us = 0;
+        tracker->own_mark_us = tracker->ahead_since_us = 0;
     else if (follows_while_comparing(tracker, input, output, primary, theirs))
         return;
     /* It still receives from whom it was told before, or from whom it was before it was ours: only what no
@@ -504,10 +518,12 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         return;
     }
     if (!policy_holds(theirs->executed, db->received)) {
-        if (theirs->state == MHA__DB_STATE__DB_UP && theirs->version[0])
-            wait_for_rebuild(input, output, primary, theirs);
-        else /* its position is not known, or old */
+        if (theirs->state != MHA__DB_STATE__DB_UP || !theirs->version[0]) /* its position is unknown or old */
             policy_set_reason(output, "waiting until the database of %s is up", primary->name);
+        else if (awaits_later_report(tracker, input, output, theirs))
+            policy_set_reason(output, "comparing its transactions with those of %s", primary->name);
+        else
+            wait_for_rebuild(input, output, primary, theirs);
         return;
     }
     const struct sync_member *self = cluster_sync_find(&input->state->sync, input->self->id);

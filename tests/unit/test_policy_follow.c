@@ -602,6 +602,28 @@ static void test_a_member_whose_agent_restarts_goes_on(void)
     }
 }
 
+/* Under load, what a replica has just received is newer than any report of the primary. */
+static void test_a_late_report_is_no_divergence(void)
+{
+    for (int errant = 0; errant < 2; errant++) {
+        group_is_well(2, DB_WAITS_ONE);
+        w.raft.role = RAFT_FOLLOWER;
+        seen_from(B);
+        w.db[B].source_epoch = 0;
+        w.db[B].receiving = false;
+        w.db[B].frozen_term = TERM;
+        w.db[B].received = errant ? (char *)"0-1-11,7-2-1" : (char *)"0-1-11";
+        decide();
+        CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
+        CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "comparing its transactions"));
+        w.db[A].executed = (char *)"0-1-11";
+        later(E_US);
+        decide();
+        CU_ASSERT_EQUAL(w.out.order.op, errant ? DB_OP_NONE : DB_OP_FOLLOW);
+        CU_ASSERT_EQUAL(strstr(w.out.waiting_for, "mhactl rebuild") != NULL, errant);
+    }
+}
+
 static bool freezes_as_chosen(uint64_t node, bool current)
 {
     group_is_well(3, DB_WAITS_COUNT);
@@ -645,6 +667,7 @@ int main(void)
         {"a refused receiver gets the password", test_refused_receiver_gets_the_password},
         {"an applier that gave up goes on", test_applier_that_gave_up_goes_on},
         {"a member whose agent restarts goes on", test_a_member_whose_agent_restarts_goes_on},
+        {"a late report is no divergence", test_a_late_report_is_no_divergence},
         {"a start takes its time", test_a_start_takes_its_time},
         {"only the last primary needs no relay log", test_only_the_last_primary_needs_no_relay_log},
     };
