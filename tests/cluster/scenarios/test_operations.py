@@ -59,15 +59,18 @@ def test_18_target_held_up_when_writes_have_stopped(cluster):
 
     def long_statement():
         with contextlib.closing(primary.server.connect_app(30)) as connection:
-            connection.cursor().execute("INSERT INTO shop.writes SELECT -5, @@server_id, SLEEP(2)")
+            connection.cursor().execute("INSERT INTO shop.writes SELECT -5, @@server_id, GET_LOCK('held', 25)")
 
     threads = [threading.Thread(target=long_statement),
                threading.Thread(target=lambda: results.append(switch_over(cluster, "--to", target.name, "--timeout", "4000")))]
+    holder = primary.server.connect(timeout_s=30)  # the statement must not end before the target's table is held
+    holder.cursor().execute("DO GET_LOCK('held', 0)")
     threads[0].start()
-    wait_for("it runs", lambda: any("SLEEP(2)" in (s["INFO"] or "") and s["USER"] == "app" for s in primary.server.sessions()))
+    wait_for("it runs", lambda: any("GET_LOCK" in (s["INFO"] or "") and s["USER"] == "app" for s in primary.server.sessions()))
     threads[1].start()
     wait_for("writes are being stopped", lambda: any("read_only = 1" in (s["INFO"] or "") for s in primary.server.sessions()))
     with target.server.hold_table("shop.writes"):
+        holder.close()
         for thread in threads:
             thread.join()
         assert results[0].returncode == 1 and "did not apply everything in time" in results[0].stderr, results[0]
