@@ -2,6 +2,7 @@
 by joiner.c; what it does on its own host is tried under a real systemd (tests/machines/three_commands.py)."""
 
 import json
+import signal
 import subprocess
 
 import pytest
@@ -12,7 +13,7 @@ from bed.cluster import Node
 from bed.host import Host, wait_for
 from bed.server import AGENT_PASSWORD, REPLICATION_PASSWORD
 from members import listed
-from steps import rewrite
+from steps import rewrite, switch_over
 
 
 @pytest.fixture
@@ -37,12 +38,15 @@ def invite(cluster, *options):
     return told["code"]
 
 
-def ask(cluster, host, code, step="settings", name=None, arbiter=False, kind="mariadb", old=False):
-    """The answer; one that never came is one with the reason as its error. `host` is a bed's."""
-    name = name or host.name
-    result = host.run_command(cluster.run.program("tests/cluster/joiner"), cluster["db1"].host.address, code, step, name,
-                              "%s:%d" % (host.address, settings.PORT), "arbiter" if arbiter else "data", "" if arbiter else kind,
-                              *["old"] * old, timeout=20)
+def question(cluster, host, code, step="settings", name=None, arbiter=False, kind="mariadb", old=False):
+    """The command that asks db1. `host` is a bed's."""
+    return [cluster.run.program("tests/cluster/joiner"), cluster["db1"].host.address, code, step, name or host.name,
+            "%s:%d" % (host.address, settings.PORT), "arbiter" if arbiter else "data", "" if arbiter else kind, *["old"] * old]
+
+
+def ask(cluster, host, *arguments, **options):
+    """The answer; one that never came is one with the reason as its error."""
+    result = host.run_command(*question(cluster, host, *arguments, **options), timeout=20)
     if result.returncode:
         return {"error": result.stderr, "key": "", "agent_password": "", "member": False, "again": True}
     return json.loads(result.stdout)
@@ -76,6 +80,23 @@ def test_a_new_host_hears_of_the_backups(make_cluster):
     cluster.begin(writer=False)
     backups.begin()
     assert ask(cluster, Host(cluster.run, "one", 51, cluster.switch), invite(cluster))["backups"] == backups.repository
+
+
+@pytest.mark.full
+def test_a_host_leaves_while_the_primary_is_asked_for_it(make_cluster):
+    """As by Ctrl-C. The answer comes when there is nobody to give it to."""
+    cluster = make_cluster(profile="wan")
+    cluster.begin(writer=False)
+    if cluster.primary() is cluster["db1"]:
+        assert switch_over(cluster, "--to", "db2").returncode == 0
+    cluster.wait_in_sync(60)
+    host, code = Host(cluster.run, "one", 51, cluster.switch), invite(cluster)
+    assert ask(cluster, host, code)["error"] == ""
+    cluster["db2"].host.signal("agent", signal.SIGSTOP)
+    left = host.run_command("timeout", "1.5", *question(cluster, host, code, "configuration"))
+    cluster["db2"].host.signal("agent", signal.SIGCONT)
+    assert left.returncode == 124, left
+    assert ask(cluster, host, code, "configuration")["configuration"]  # a restarted agent would not know the code
 
 
 OTHER_CODE = "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"  # well formed, but another cluster's

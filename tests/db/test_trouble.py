@@ -9,8 +9,8 @@ import time
 import pymysql
 import pytest
 
-from clients import Load, Writer, create_orders, end_receivers, stalls, values
-from dbworker import Worker
+from clients import Load, Writer, create_orders, end_receivers, stalls, values, wait_for
+from dbworker import Refused, Worker
 from priority import urgent
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
@@ -573,6 +573,23 @@ def test_a_stopped_process_is_hung_and_up_again_once(server, worker):
     worker.up(4)
     stays(worker, 1, lambda o: o["state"] == "DB_UP")
     assert len([c for c in changes(worker) if "the database is" in c]) == 3, changes(worker)
+
+
+@pytest.mark.full
+def test_an_operation_on_a_stopped_process_ends(server, worker):
+    """The client library alone would wait for two minutes."""
+    worker.open(3)
+    create_orders(server)
+    with server.root() as cursor:
+        cursor.execute("LOCK TABLES shop.orders WRITE")
+        closing = worker.send("close", timeout_us=3000000)
+        wait_for(lambda: server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SET%read_only%'"))
+        server.process.send_signal(signal.SIGSTOP)
+        with pytest.raises(Refused, match="did not complete it in time"):
+            worker.answer(closing, 20)
+        server.process.send_signal(signal.SIGCONT)
+    worker.up()
+    assert worker.ask("close", timeout_us=5000000)["observation"]["fenced"]
 
 
 @pytest.mark.kinds("mariadb", "mysql")

@@ -445,6 +445,12 @@ def test_connect(tmp_path):
     assert done.returncode == 0 and done.stdout == big
 
 
+@pytest.mark.parametrize("words", ["", "connect", "rewind", "receive -x", "donate -c agent.conf more"])
+def test_a_wrong_command_line_does_nothing(words):
+    done = subprocess.run([os.path.join(BUILD, "mha4rdb-rebuild"), *words.split()], capture_output=True, timeout=60)
+    assert (done.returncode, done.stdout) == (2, b"") and b"usage: mha4rdb-rebuild connect SOCKET" in done.stderr
+
+
 def test_connect_to_what_fails(tmp_path):
     done = connect(tmp_path, "cat; exit 1", b"some")
     assert done.returncode == 1 and done.stdout == b"some" and b"failed" in done.stderr
