@@ -281,13 +281,19 @@ def test_fences_spare_a_state_transfer(make_node, make_worker):
     spared = 0
     while worker.fresh()["galera"]["local_state"] == 2:
         client = donor.app()
-        with socket.socket(socket.AF_UNIX) as local, socket.create_connection(("127.0.0.1", donor.port), 10) as remote:
+        with socket.socket(socket.AF_UNIX) as local, socket.socket(socket.AF_UNIX) as writer, \
+                socket.create_connection(("127.0.0.1", donor.port), 10) as remote:
             local.connect(donor.socket)  # it may be the copy's
-            assert local.recv(1000) and remote.recv(1000)  # both are greeted, and have yet to log in
+            writer.connect(donor.socket)
+            assert local.recv(1000) and remote.recv(1000) and writer.recv(1000, socket.MSG_PEEK)  # greeted, and yet to log in
             worker.ask("fence", reason="test")
             if worker.fresh()["galera"]["local_state"] == 2:
                 spared += 1
                 assert select.select([local, remote], [], [], 5)[0] == [remote]
+                late = donor.app(defer_connect=True)
+                with pytest.raises(pymysql.OperationalError, match="^.1290, "):
+                    late.connect(writer)
+                    late.query("INSERT INTO shop.t VALUES ()")
         with pytest.raises(pymysql.OperationalError):
             client.query("SELECT 1")
     assert not joining.exception(), open(f"{donor.data}/mariabackup.backup.log").read()[-2000:]

@@ -69,6 +69,7 @@ static void test_a_list_that_fills_the_socket_arrives_whole(void)
     int listener = socket(AF_UNIX, SOCK_SEQPACKET, 0), conn;
     struct vip_clients *clients;
     uint64_t next = 0;
+    bool was_full = false;
 
     snprintf(where.sun_path, sizeof where.sun_path, "/tmp/test_vip_clients.%ld", (long)getpid());
     CU_ASSERT_FATAL(bind(listener, (struct sockaddr *)&where, sizeof where) == 0 && listen(listener, 1) == 0);
@@ -85,10 +86,13 @@ static void test_a_list_that_fills_the_socket_arrives_whole(void)
     while (next < CLIENTS) {
         uint8_t packet[4096];
         Mha__VipRequest *request;
-        ssize_t size;
+        ssize_t size = recv(conn, packet, sizeof packet, MSG_DONTWAIT);
 
-        await_readable(conn);
-        size = recv(conn, packet, sizeof packet, 0);
+        if (size < 0) {
+            was_full |= next > 0; /* else the agent would have sent all in one turn of its loop */
+            await_readable(conn);
+            continue;
+        }
         CU_ASSERT_FATAL(size > 0);
         request = mha__vip_request__unpack(NULL, (size_t)size, packet);
         CU_ASSERT_PTR_NOT_NULL_FATAL(request);
@@ -97,6 +101,7 @@ static void test_a_list_that_fills_the_socket_arrives_whole(void)
                 next += request->tell->clients[i] == next; /* each is told twice */
         mha__vip_request__free_unpacked(request, NULL);
     }
+    CU_ASSERT(was_full);
     vip_clients_free(clients);
     event_base_free(base);
     close(conn);
