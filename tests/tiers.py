@@ -268,6 +268,8 @@ def slice_of(test):
     if test.startswith("tests/cluster/galera/"):
         return next((name for name, files in GALERA_SLICES.items() if begins(test, files)), "galera")
     if test.startswith("tests/cluster/backup/"):
+        if "galera" in case.split("-"):
+            return "galera-backups"
         # A file that is named after MySQL has MariaDB's cases too.
         return "backup-" + (server_of(test.partition("::")[2]) or server_of(test) or "postgresql")
     if test.startswith(("tests/cluster/test_sites.py", "tests/cluster/test_sites_distant.py")):
