@@ -462,7 +462,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         has_other_history(tracker, input, output, primary))
         return;
     if (told)
-        tracker->own_mark_us = tracker->ahead_since_us = 0;
+        tracker->own_mark_us = 0;
     else if (follows_while_comparing(tracker, input, output, primary, theirs))
         return;
     /* It still receives from whom it was told before, or from whom it was before it was ours: only what no
@@ -526,6 +526,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
             wait_for_rebuild(input, output, primary, theirs);
         return;
     }
+    tracker->ahead_since_us = 0;
     const struct sync_member *self = cluster_sync_find(&input->state->sync, input->self->id);
     if (self && self->incarnation != db->incarnation) {
         /* Its acknowledgements would be taken for those of the member that it was. */

@@ -246,7 +246,7 @@ struct policy_tracker {
     uint64_t other_since_us;  /* the own server seems to have another history; 0: it does not. Over terms */
     struct position own_mark; /* what a replica held when its restarted agent first saw it */
     uint64_t own_mark_us;     /* when; 0: there is none */
-    uint64_t ahead_since_us;  /* it was first seen ahead of the primary's report; 0: it has followed since */
+    uint64_t ahead_since_us;  /* it is ahead of the primary's report, in this term; 0: it is not */
     /* Own rebuilds that ended well, with no use of them seen since: neither was this node in the sync set,
      * nor did it replicate for a while. Over terms */
     unsigned rebuilds_in_vain;

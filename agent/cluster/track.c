@@ -288,6 +288,8 @@ void policy_track(struct policy_tracker *tracker, const struct policy_input *inp
         tracker->started_us = tracker->starts_to_follow = 0;
     if (!policy_dead(db) || !input->raft->current || tracker->term != input->raft->term)
         tracker->needed_from_us = 0;
+    if (tracker->term != input->raft->term)
+        tracker->ahead_since_us = 0;
     if (policy_dead(db))
         tracker->fenced_us = 0;
     else if (db && db->open)

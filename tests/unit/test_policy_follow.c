@@ -605,11 +605,13 @@ static void test_a_member_whose_agent_restarts_goes_on(void)
 /* Under load, what a replica has just received is newer than any report of the primary. */
 static void test_a_late_report_is_no_divergence(void)
 {
-    for (int errant = 0; errant < 2; errant++) {
+    for (int which = 0; which < 4; which++) {
+        const bool errant = which & 1, had_followed = which & 2;
+
         group_is_well(2, DB_WAITS_ONE);
         w.raft.role = RAFT_FOLLOWER;
         seen_from(B);
-        w.db[B].source_epoch = 0;
+        w.db[B].source_epoch = had_followed ? TERM : 0;
         w.db[B].receiving = false;
         w.db[B].frozen_term = TERM;
         w.db[B].received = errant ? (char *)"0-1-11,7-2-1" : (char *)"0-1-11";
@@ -621,6 +623,11 @@ static void test_a_late_report_is_no_divergence(void)
         decide();
         CU_ASSERT_EQUAL(w.out.order.op, errant ? DB_OP_NONE : DB_OP_FOLLOW);
         CU_ASSERT_EQUAL(strstr(w.out.waiting_for, "mhactl rebuild") != NULL, errant);
+        if (errant)
+            continue;
+        w.db[B].received = (char *)"0-1-12"; /* the next time gets its own wait */
+        decide();
+        CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "comparing its transactions"));
     }
 }
 
