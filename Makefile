@@ -290,7 +290,7 @@ WAL_READER_O := $(patsubst %,$(BUILD)/backup/postgres/%.o,wal entries names hist
 $(BUILD)/tests/unit/test_postgres_wal: %: %.o $(WAL_READER_O) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit -lzstd
 $(BUILD)/tests/unit/test_postgres_poolers.o: ALL_CFLAGS += $(PQ_CFLAGS)
-$(BUILD)/tests/unit/test_backup_kept $(BUILD)/tests/unit/test_postgres_poolers: %: %.o $(POSTGRES_LIB) $(BACKUP_LIB) $(DB_LIB) $(COMMON_LIB)
+$(addprefix $(BUILD)/tests/unit/,test_adapters test_backup_kept test_postgres_poolers): %: %.o $(POSTGRES_LIB) $(BACKUP_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -ljansson -lz -pthread
 $(BUILD)/tests/sim/test_%: $(BUILD)/tests/sim/test_%.o $(BUILD)/vipd/lease.o $(PERMIT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(JOBS_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz -Wl,--wrap=getrandom

@@ -8,7 +8,9 @@ import pytest
 from clients import wait_for
 from dbworker import Refused
 from opengauss_server import GaussWorker, Servers, Writer
+from sql_server import AGENT_PASSWORD
 from standin import files
+from test_login import is_refused, write_password
 
 full = pytest.mark.full
 
@@ -357,3 +359,19 @@ def test_accounts_that_do_not_do_are_explained(node, servers, setting, more, fin
     worker = node(1, start=False)
     worker.wait(lambda o: o["state"] == "DB_REFUSED" and remedy in o["trouble"])
     assert finding in {name for name, _, fatal in findings(worker) if fatal}
+
+
+@full
+def test_sessions_are_renewed_once_the_account_is_accepted_again(primary):
+    """An old session keeps the rights that the account had when it began."""
+    def probes():
+        return {row[0] for row in primary.server.query("SELECT pid FROM pg_stat_activity WHERE application_name = 'mha4rdb probe'")}
+
+    write_password(primary, "mistyped")
+    assert primary.wait(is_refused, 20)["open"]
+    old = probes()
+    assert old
+    write_password(primary, AGENT_PASSWORD)
+    primary.wait(lambda o: not is_refused(o), 20)
+    wait_for(lambda: old.isdisjoint(probes()))
+    assert primary.fresh()["open"]
