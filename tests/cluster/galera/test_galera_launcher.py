@@ -79,10 +79,15 @@ class HostWorker(Worker):
     def stop(self):
         assert self.ask("galera", action=STOP)["observation"]["galera"]["phase"] == "GALERA_STOPPING"
         self.phase("STOPPED")
-        assert not self.server.processes() and not self.host.running("database")
+        assert not self.server.processes()
+        self.ended()
 
     def crash(self):
         os.kill(self.server.pid(), signal.SIGKILL)
+        self.ended()
+
+    def ended(self):
+        """The launcher's socket closes before its host has seen it end, and until then a start does nothing."""
         self.phase("STOPPED")
         wait_for("the launcher has ended", lambda: not self.host.running("database"))
 
@@ -224,7 +229,7 @@ def test_whole_copies_that_fail_or_are_interrupted(workers, log):
         two.phase("STARTING")
         assert two.ask("fence", reason="test")["observation"]["state"] == "DB_DOWN" and two.server.pid() == server
         os.kill(*two.host.processes("mha4rdb-galera"), signal.SIGKILL)
-        two.phase("STOPPED")
+        two.ended()
         assert two.launch()["uuid"] == ""
         assert not two.host.processes("socat") and not two.server.processes()
     one.phase("RUNNING", local_state=4, cluster_size=1)
@@ -310,7 +315,7 @@ def test_a_failed_login_cannot_speak_for_the_server(workers):
     os.rename(one.server.socket + ".away", one.server.socket)
     one.phase("RUNNING")
     one.server.query("SHUTDOWN")
-    one.phase("STOPPED")
+    one.ended()
     assert one.launch()["clean"]
 
 
@@ -377,7 +382,7 @@ def test_an_open_server_is_closed_before_its_service_stops(workers):
     founded(one)
     assert one.open(1)["open"]
     one.host.stop("database")
-    one.phase("STOPPED")
+    one.ended()
     assert "killed" not in one.tail() and one.launch()["clean"]
 
 
