@@ -414,9 +414,15 @@ class Switch(Host):
         self.blocked -= {self.way(*way) for way in ways}
         self._apply_blocks()
 
-    def block_port(self, port, nodes):
-        """TCP from these nodes to that port of anybody is lost, and the way back with it."""
-        self.blocked_ports |= {(n.name, port) for n in nodes}
+    def block_port(self, port, nodes, targets=None):
+        """TCP from these nodes to that port of the targets, or of anybody, is lost, and the way back with it."""
+        for source in nodes:
+            if targets is None:
+                ways = [('iifname "%s"' % source.name, 'oifname "%s"' % source.name)]
+            else:
+                ways = [(self.way(source, target), self.way(target, source)) for target in targets]
+            for there, back in ways:
+                self.blocked_ports |= {"%s tcp dport %d" % (there, port), "%s tcp sport %d" % (back, port)}
         self._apply_blocks()
 
     def unblock(self, source=None, target=None):
@@ -425,8 +431,7 @@ class Switch(Host):
         self._apply_blocks()
 
     def _apply_blocks(self):
-        rules = "".join("%s drop\n" % b for b in sorted(self.blocked))
-        rules += "".join('iifname "%s" tcp dport %d drop\noifname "%s" tcp sport %d drop\n' % (b + b) for b in sorted(self.blocked_ports))
+        rules = "".join("%s drop\n" % b for b in sorted(self.blocked | self.blocked_ports))
         table = ("table bridge cuts {}\nflush table bridge cuts\ntable bridge cuts {\nchain forward {\n"
                  "type filter hook forward priority 0; policy accept;\n%s}\n}\n" % rules)
         result = subprocess.run(self.enter("nft", "-f", "-"), input=table, text=True, capture_output=True)

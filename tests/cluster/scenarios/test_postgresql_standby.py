@@ -107,14 +107,15 @@ def test_two_promotions(cluster):
     """By themselves both would take the same timeline, and pg_rewind would see nothing to do."""
     old = cluster.begin()
     standbys = cluster.others(old)
-    cluster.switch.block_port(cluster.port, standbys)
+    cluster.switch.block_port(cluster.port, standbys, standbys)
     # A standby that lacks the last commit would leave the sync set, and could not be promoted second.
     senders = [pid for pid, shown in old.server.processes().items() if "postgres: walsender" in shown]
     old.host.pause()
     for pid in senders:
         with contextlib.suppress(ProcessLookupError):  # a probe's is short-lived
             os.kill(pid, signal.SIGCONT)
-    wait_for("both have received the same", lambda: len({n.server.value("SELECT pg_last_wal_receive_lsn()") for n in standbys}) == 1)
+    twice = standbys * 2  # they may be level for a moment while more is on its way
+    wait_for("both have received the same", lambda: len({n.server.value("SELECT pg_last_wal_receive_lsn()") for n in twice}) == 1)
     old.power_off()
     first = wait_for("one is promoted", lambda: next((n for n in standbys if not n.server.standby()), None), 20, 0.002)
     timeline = first.server.position().timeline
