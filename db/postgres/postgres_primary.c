@@ -65,11 +65,10 @@ enum error_code pg_set_commit_rule(struct adapter *adapter, struct adapter_call 
 
 /* ---- promote ---- */
 
-static enum error_code skip_timelines(struct adapter *adapter, uint64_t epoch, const struct pg_probe *probe,
-                                      struct error *err)
+/* All that lie between the server's highest and `wanted`. */
+static enum error_code skip_timelines(struct adapter *adapter, uint32_t wanted, struct error *err)
 {
     uint32_t highest = adapter->known[CONN_OPS].highest;
-    uint32_t wanted = timeline_for_epoch(epoch, pg_probe_base(probe, epoch), highest);
     char first[16], last[16];
 
     snprintf(first, sizeof first, "%" PRIu32, highest + 1);
@@ -79,10 +78,28 @@ static enum error_code skip_timelines(struct adapter *adapter, uint64_t epoch, c
                                           PG_PARAMETERS(first, last), err);
 }
 
+/* The server would name a timeline that it has not reached as its parent (timeline.h), and only a start makes it
+ * forget one: postgresql-before-start removes such histories if the newest is a skipped one. Where that has not
+ * helped, a misstated history is better than no primary. */
+static enum error_code stop_if_short_of_fork(struct adapter *adapter, struct adapter_call *call,
+                                             const struct pg_probe *probe, struct error *err)
+{
+    if (timeline_begin(&probe->history) <= probe->received || adapter->stopped_short_at == probe->received)
+        return ERR_OK;
+    TRY(skip_timelines(adapter, adapter->known[CONN_OPS].highest + 2, err));
+    TRY(pg_stop(&adapter->conns[CONN_OPS], &call->ending, err));
+    adapter->stopped_short_at = probe->received;
+    return error_set(err, ERR_BUSY,
+                     "the server was stopped: it must start again to forget timeline %" PRIu32
+                     ", which it has not reached",
+                     probe->history.timeline);
+}
+
 static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call,
                                     struct pg_probe *probe, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
+    uint64_t epoch = call->order->epoch;
     bool was_closed = pg_rule_is_closed(probe->standby_names);
     enum error_code code;
     struct pg_memory *memory;
@@ -91,7 +108,10 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
         TRY(pg_set(session, "synchronous_standby_names", RULE_CLOSED, err));
     if (probe->conninfo[0] || probe->has_receiver) /* at a first start nobody has frozen it */
         TRY(pg_stop_receiving(adapter, call, probe, err));
-    TRY(skip_timelines(adapter, call->order->epoch, probe, err));
+    TRY(stop_if_short_of_fork(adapter, call, probe, err));
+    TRY(skip_timelines(
+        adapter, timeline_for_epoch(epoch, pg_probe_base(probe, epoch), adapter->known[CONN_OPS].highest),
+        err));
     pg_memory_enter(adapter, CONN_OPS)->closed_here = true;
     pg_memory_leave(adapter);
     /* Its own wait looks ten times a second. */

@@ -26,8 +26,19 @@ void lsn_format(uint64_t lsn, char *text, size_t size)
 
 /* ---- histories ---- */
 
+/* Takes out the timelines that the server never reached. Returns the one that it really left at `end`. */
+static uint32_t forget_unreached(struct timeline_history *history, uint32_t parent, uint64_t end)
+{
+    history->misstated = end;
+    while (history->count > 0 && timeline_begin(history) >= end)
+        parent = history->left[--history->count].timeline;
+    return parent;
+}
+
 bool timeline_parse_history(uint32_t timeline, const char *text, struct timeline_history *out)
 {
+    uint32_t previous = 0;
+
     *out = (struct timeline_history){.timeline = timeline};
     for (; *text; text = text_next_line(text)) {
         uint32_t parent;
@@ -38,9 +49,11 @@ bool timeline_parse_history(uint32_t timeline, const char *text, struct timeline
         if (*text == '#' || *text == '\n' || *text == '\0')
             continue;
         if (sscanf(text, "%" SCNu32 "%n", &parent, &at) != 1 || !lsn_parse(text + at, &end) ||
-            parent >= timeline ||
-            (out->count > 0 && (parent <= out->left[out->count - 1].timeline || end < timeline_begin(out))))
+            parent >= timeline || (out->count > 0 && parent <= previous))
             return false;
+        previous = parent;
+        if (end < timeline_begin(out))
+            parent = forget_unreached(out, parent, end);
         if (out->count == TIMELINE_HISTORY_MAX)
             memmove(&out->left[0], &out->left[1], --out->count * sizeof out->left[0]);
         out->left[out->count].timeline = parent;

@@ -4,7 +4,10 @@
  * without hearing of each other take the same number; pg_rewind then finds nothing to do, and a standby that
  * changes over has its WAL overwritten. So the number comes from the epoch instead, which no two primaries
  * share: it is epoch + base, and the base is stored in every epoch record. Numbers in between are skipped by
- * a history file that has only a comment. */
+ * a history file that has only a comment.
+ *
+ * A promoted standby names the newest timeline whose history it has as its parent, even if it never got that
+ * far. Its history file then has a fork that lies behind the one before, and so has every later one. */
 #ifndef MHA_DB_POSTGRES_TIMELINE_H
 #define MHA_DB_POSTGRES_TIMELINE_H
 
@@ -18,6 +21,8 @@
 
 struct timeline_history {
     uint32_t timeline; /* whose history it is */
+    uint64_t
+        misstated; /* the last fork that the file gives to such a parent, which misleads pg_rewind; 0: none */
     unsigned count;
     struct {
         uint32_t timeline;

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "common/base/clock.h"
@@ -163,6 +164,11 @@ static enum error_code consider_rewind(struct copy *copy, struct error *err)
         !errant_find(&receive->mine, &receive->theirs, &errant) || errant.count == 0 ||
         errant_is_all(&errant, &receive->mine))
         return ERR_OK;
+    if (errant.ranges[0].first <=
+        MAX(donor->probe.history.misstated, receive->own->probe.history.misstated)) {
+        log_notice("a history file names a timeline that its server never reached, so a full copy is made");
+        return ERR_OK;
+    }
     TRY(find_wal(donor, errant.ranges[0].first, file, &size, err));
     if (size == 0) {
         log_notice("the donor no longer has its WAL from the fork on (%s), so a full copy is made", file);

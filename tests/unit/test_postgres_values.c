@@ -188,12 +188,28 @@ static void test_history(void)
 
 static void test_no_history(void)
 {
-    static const char *const texts[] = {
-        "", "# mha4rdb: skipped\n", "1\n", "one\t0/1\n", "7\t0/1\n", "2\t0/1\n2\t0/2\n", "1\t0/2\n2\t0/1\n"};
+    static const char *const texts[] = {"",
+                                        "# mha4rdb: skipped\n",
+                                        "1\n",
+                                        "one\t0/1\n",
+                                        "7\t0/1\n",
+                                        "2\t0/1\n2\t0/2\n",
+                                        "1\t0/2\n3\t0/1\n2\t0/3\n"};
     struct timeline_history history;
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         CU_ASSERT_FALSE(timeline_parse_history(7, texts[i], &history));
+}
+
+static void test_a_parent_that_was_never_reached(void)
+{
+    struct timeline_history one = history_of(7, "1\t0/10\n2\t0/50\n3\t0/30\n5\t0/40\n");
+    struct timeline_history two = history_of(7, "1\t0/10\n2\t0/50\n3\t0/10\n");
+
+    expect_position(&one, 0x60, "1@0/10,2@0/30,5@0/40,7@0/60");
+    CU_ASSERT_EQUAL(one.misstated, 0x30);
+    expect_position(&two, 0x60, "1@0/10,7@0/60");
+    CU_ASSERT_EQUAL(history_of(7, HISTORY).misstated, 0);
 }
 
 /* A standby has its source's history before it gets there. */
@@ -299,6 +315,7 @@ int main(void)
     CU_add_test(suite, "LSNs as text", test_lsn);
     CU_add_test(suite, "a history", test_history);
     CU_add_test(suite, "skipped and damaged histories", test_no_history);
+    CU_add_test(suite, "a parent that was never reached", test_a_parent_that_was_never_reached);
     CU_add_test(suite, "positions on a history", test_positions);
     CU_add_test(suite, "a long history", test_long_history);
     CU_add_test(suite, "the timeline of an epoch", test_timeline_of_an_epoch);
