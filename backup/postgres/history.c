@@ -31,6 +31,16 @@ static bool append_timeline(struct position *position, struct position_timeline 
     return next.timeline > last.timeline && next.lsn >= last.lsn;
 }
 
+/* Takes out the timelines that the server never reached (db/postgres/timeline.h), as the agent does. */
+static bool append_fork(struct position *position, struct position_timeline left)
+{
+    bool misstated = left.lsn < history_end(position).lsn && left.timeline > history_end(position).timeline;
+
+    while (misstated && position->count > 0 && history_end(position).lsn >= left.lsn)
+        left.timeline = position->timelines[--position->count].timeline;
+    return append_timeline(position, left);
+}
+
 bool history_parse(const char *text, struct position_timeline end, struct position *out)
 {
     *out = (struct position){.kind = POSITION_TIMELINE};
@@ -39,7 +49,7 @@ bool history_parse(const char *text, struct position_timeline end, struct positi
         int at = 0;
 
         if (*text != '#' && (sscanf(text, "%" SCNu32 "%n", &left.timeline, &at) != 1 ||
-                             !lsn_parse(text + at, &left.lsn) || !append_timeline(out, left)))
+                             !lsn_parse(text + at, &left.lsn) || !append_fork(out, left)))
             return false;
     }
     return append_timeline(out, end);

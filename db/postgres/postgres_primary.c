@@ -84,11 +84,15 @@ static enum error_code skip_timelines(struct adapter *adapter, uint32_t wanted, 
 static enum error_code stop_if_short_of_fork(struct adapter *adapter, struct adapter_call *call,
                                              const struct pg_probe *probe, struct error *err)
 {
-    if (timeline_begin(&probe->history) <= probe->received || adapter->stopped_short_at == probe->received)
+    bool tried =
+        adapter->stopped_short_at == probe->received && adapter->stopped_short_of == probe->history.timeline;
+
+    if (timeline_begin(&probe->history) <= probe->received || tried)
         return ERR_OK;
     TRY(skip_timelines(adapter, adapter->known[CONN_OPS].highest + 2, err));
     TRY(pg_stop(&adapter->conns[CONN_OPS], &call->ending, err));
     adapter->stopped_short_at = probe->received;
+    adapter->stopped_short_of = probe->history.timeline;
     return error_set(err, ERR_BUSY,
                      "the server was stopped: it must start again to forget timeline %" PRIu32
                      ", which it has not reached",

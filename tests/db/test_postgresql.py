@@ -269,8 +269,8 @@ def test_a_standby_that_got_only_the_start_of_a_new_timelines_first_segment_keep
     first, second = pair
     first.server.query("CHECKPOINT; SELECT pg_switch_wal()")
     first.server.query("INSERT INTO orders SELECT generate_series(1, 1000)", "app")
-    second.ask("freeze", term=4)
     first.server.kill()
+    second.ask("freeze", term=4)
     first.server.start()
     first.up()
     first.open(4)

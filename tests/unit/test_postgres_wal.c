@@ -300,6 +300,9 @@ static void test_history(void)
     history_write(&whole, 3, &file);
     CU_ASSERT_STRING_EQUAL(file.data, "# mha4rdb: skipped\n1\t0/500\tno recovery target specified\n");
     CU_ASSERT_FALSE(history_parse(file.data, (struct position_timeline){3, 0x400}, &whole));
+    /* Timeline 3 was never reached. */
+    CU_ASSERT(history_parse("1\t0/100\n2\t0/500\n3\t0/300\n", (struct position_timeline){7, 0x600}, &whole));
+    CU_ASSERT(position_format(&whole, text, sizeof text) && strcmp(text, "1@0/100,2@0/300,7@0/600") == 0);
     CU_ASSERT_FALSE(history_parse("1 nonsense", (struct position_timeline){3, 0x400}, &whole));
     for (unsigned i = 2; i < 1000; i++)
         text_add(&file, "%u\t%X/0\tx\n", i, i);

@@ -17,6 +17,7 @@ from bed import postgresql, rows, wire
 from bed.backup import SERVICE, Backups
 from bed.host import wait_for
 from bed.server import as_user
+from timelines import force_failover, promote_by_hand, short_of_a_fork
 
 pytestmark = [pytest.mark.full, pytest.mark.separate_users]
 
@@ -80,6 +81,20 @@ def restored_by_hand(backups, *stop, **options):
     directory, result = by_hand(backups, *stop, **options)
     assert result.returncode == 0, result.stderr
     return backups.serving(directory)
+
+
+def test_a_history_that_names_a_timeline_which_was_never_reached(make_cluster):
+    cluster, backups, old = begin(make_cluster, writer=True)
+    new = short_of_a_fork(cluster, old)
+    promote_by_hand(new)
+    force_failover(cluster, new)
+    old.power_on()
+    cluster.wait_in_sync(120)
+    backups.wait_copied()
+    moment = insert(new, 1)
+    backups.wait_archived()
+    with backups.restored(moment) as server:
+        assert items(server) == [1]
 
 
 def test_exact_targets_across_skipped_timelines_and_raised_limits(make_cluster):

@@ -10,9 +10,10 @@ from bed import rows, wire
 from bed.cluster import sleep_ms
 from bed.host import wait_for
 from bed.postgresql import PostgreSQL
-from bed.server import ERRORS, create_schema
+from bed.server import create_schema
 from scenario import NEEDS_THIRD, POSTGRESQL_ONLY, TWO_NODES, scenario
-from steps import ELECTION_MS, fail_over, in_sync, kill_database, leave_a_tail, rejoin, set_aside, told
+from steps import ELECTION_MS, fail_over, kill_database, leave_a_tail, rejoin, set_aside, told
+from timelines import force_failover, give_histories, promote_by_hand, short_of_a_fork
 
 SIX = "the primary dies while replay is paused, delayed, behind, or held up by pg_dump"
 
@@ -136,31 +137,9 @@ def test_two_promotions(cluster):
     assert cluster.judge() == []
 
 
-def short_of_a_fork(cluster):
-    """The primary is gone. Its standby has the history of its last timeline, which a receiver fetches first, and lacks WAL before it."""
-    old = cluster.begin()
-    standby = cluster.other(old)
-    cluster.switch.block_port(cluster.port, [standby])
-    wait_for("it has left the sync set", lambda: not in_sync(cluster, standby), 30)
-    old.server.query("CREATE TABLE shop.unsent AS SELECT generate_series(1, 1000)", "CHECKPOINT", timeout_s=30)
-    kill_database(old)
-    cluster.wait_acknowledged(wire.now_ns(), 30)
-    assert cluster.wait_primary() is old
-    histories = {path.name: path.read_bytes() for path in pathlib.Path(old.server.datadir, "pg_wal").glob("*.history")}
-    old.power_off()
-    cluster.switch.unblock()
-    wal = pathlib.Path(standby.server.datadir, "pg_wal")
-    for name, text in histories.items():
-        (wal / name).write_bytes(text)
-        os.chown(wal / name, wal.stat().st_uid, wal.stat().st_gid)
-    wait_for("it has read that", lambda: "new target timeline is %d" % int(max(histories)[:8], 16) in standby.host.log("database"))
-    return old, standby
-
-
 def forced_and_rejoined(cluster, old, new):
     """Returns where the new primary's history file has its forks."""
-    wait_for("it is promoted", lambda: cluster.mhactl(
-        "failover", "--to", new.name, "--accept-data-loss", "--old-primary-is-off", "--yes", node=new).returncode == 0 or cluster.primary() is new, 60, 1)
+    force_failover(cluster, new)
     since = wire.now_ns()
     cluster.wait_acknowledged(since, 30)
     timeline = new.server.position().timeline
@@ -176,18 +155,32 @@ def forced_and_rejoined(cluster, old, new):
 @scenario("P8", EIGHT, without={**TWO_NODES, **POSTGRESQL_ONLY})
 def test_promoted_short_of_a_fork(cluster):
     """By itself the server would call the timeline that it never reached its parent, and pg_rewind would believe that."""
-    old, standby = short_of_a_fork(cluster)
-    forks = forced_and_rejoined(cluster, old, standby)
+    old = cluster.begin()
+    forks = forced_and_rejoined(cluster, old, short_of_a_fork(cluster, old))
     assert forks and forks == sorted(forks)
 
 
 @scenario("P8", EIGHT, without={**TWO_NODES, **POSTGRESQL_ONLY})
 def test_promoted_by_hand_short_of_a_fork(cluster):
-    old, standby = short_of_a_fork(cluster)
-    with contextlib.suppress(*ERRORS):  # its agent stops it
-        standby.server.query("SELECT pg_promote()")
+    old = cluster.begin()
+    standby = short_of_a_fork(cluster, old)
+    promote_by_hand(standby)
     forks = forced_and_rejoined(cluster, old, standby)
     assert forks != sorted(forks) and "rewinding" not in old.host.log("agent")
+
+
+@scenario("P8", EIGHT, without={**NEEDS_THIRD, **POSTGRESQL_ONLY})
+def test_both_standbys_are_short_of_a_fork(cluster):
+    old = cluster.begin()
+    timeline = old.server.position().timeline
+    before = pathlib.Path(old.server.datadir, "pg_wal/%08X.history" % timeline).read_bytes()
+    for standby in cluster.others(old):
+        give_histories(standby, {"%08X.history" % (timeline + 1): before + b"%d\t1/0\tno recovery target specified\n" % timeline})
+    _, new, _ = fail_over(cluster, lambda node: node.power_off(), 60)
+    assert "forget timeline %d" % (timeline + 1) in new.host.log("agent")
+    old.power_on()
+    rejoin(cluster, old)
+    assert cluster.judge() == []
 
 
 NINE = "the old primary returns with nothing, one or many commits of its own; its rewind is cut short"
