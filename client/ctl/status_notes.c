@@ -230,8 +230,10 @@ void status_print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
         const Mha__NodeStatus *node = status->nodes[i];
         bool primary = strcmp(node->role, "primary") == 0;
         bool galera_down = node_galera(node) && node->database->state == MHA__DB_STATE__DB_DOWN;
+        bool health_noted =
+            node_galera(node) && strlen(status_short_health(node)) > HEALTH_WIDTH && !node->n_findings;
 
-        if (node_galera(node) && strlen(status_short_health(node)) > HEALTH_WIDTH && !node->n_findings)
+        if (health_noted)
             show_note(ctl, &any, node->name, "%s", node->health);
         if (node->database && node_health_cause(node) != HEALTH_MAINTENANCE && !galera_down)
             note_database(ctl, &any, status, node);
@@ -244,7 +246,8 @@ void status_print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
         note_readers(ctl, &any, node);
         /* a primary that serves waits for something all the time: a replica to come back, say */
         if (node->kind == MHA__MEMBER_KIND__MEMBER_DATA && node->waiting_for[0] &&
-            !node_health_reads(node, node->waiting_for) && (!primary || !status_is_serving(status)))
+            !(health_noted ? node_health_mentions : node_health_reads)(node, node->waiting_for) &&
+            (!primary || !status_is_serving(status)))
             note_waiting(ctl, &any, node);
     }
     note_backups_and_jobs(ctl, &any, status);

@@ -78,6 +78,7 @@ def test_a_full_disk_a_frozen_disk_and_a_lock(make_cluster):
     with locked(one):
         goes_on_without(cluster, writer, one, since)
     shows(cluster, one, writer, "held up", "stays out for 60 s", "mhactl maintenance " + one.name)
+    assert shown(cluster, writer).count("mhactl maintenance %s on" % one.name) == 1
     stay_stopped(cluster, [one], 12000)
     let_back(cluster, writer, one)
 
