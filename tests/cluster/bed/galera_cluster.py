@@ -69,6 +69,11 @@ class GaleraCluster(Cluster):
             self.wait_component(self.nodes.values())
         create_schema(self.data[0].server)
 
+    def _describe_server(self, node):
+        """With what Galera knew when its members last failed to agree on a view, which the log's last lines do not reach."""
+        _, expired, state = node.host.log("database").rpartition("install timer expired")
+        return super()._describe_server(node) + (["-- " + expired + state[:4000]] if expired else [])
+
     def reported(self, node):
         """What its own agent says of Galera there: for waiting, never for a verdict."""
         nodes = (self.status(node) or {}).get("nodes", [])
