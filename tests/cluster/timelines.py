@@ -7,7 +7,7 @@ import pathlib
 from bed import wire
 from bed.host import wait_for
 from bed.server import ERRORS
-from steps import in_sync, kill_database
+from steps import force, in_sync, kill_database
 
 
 def give_histories(standby, histories):
@@ -43,5 +43,4 @@ def promote_by_hand(standby):
 
 def force_failover(cluster, node):
     """It is refused until the node has a quorum and its server is up."""
-    order = ("failover", "--to", node.name, "--accept-data-loss", "--old-primary-is-off", "--yes")
-    wait_for("it is promoted", lambda: cluster.mhactl(*order, node=node).returncode == 0 or cluster.primary() is node, 60, 1)
+    wait_for("it is promoted", lambda: force(cluster, node, node).returncode == 0 or cluster.primary() is node, 60, 1)
