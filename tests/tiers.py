@@ -41,7 +41,8 @@ CORE = {
 SUITES = {
     "mysql": ("db/",),  # without the cases on PostgreSQL and openGauss
     "postgres": ("db/",),  # without those on MariaDB and MySQL
-    "rebuild": ("rebuild/", "cluster/scenarios/test_rejoin.py", "cluster/test_operator.py::test_rebuild_"),
+    "rebuild": ("rebuild/", "cluster/scenarios/test_rejoin.py", "cluster/test_operator.py::test_rebuild_",
+                "cluster/scenarios/test_postgresql_standby.py::test_promoted_short_of_a_fork"),
     "vipd": ("vip/", "cluster/test_vip_set.py", "cluster/test_addresses.py", "cluster/test_ipv6.py", "cluster/test_idle_clients.py",
              "cluster/scenarios/*::test_08_", "cluster/scenarios/*::test_2[56]_", "cluster/scenarios/*::test_3[23]_"),
     "gate": ("cluster/test_gate", "cluster/test_haproxy.py", "cluster/test_page.py", "cluster/test_prometheus.py", "cluster/test_remote.py"),

@@ -152,7 +152,7 @@ def forced_and_rejoined(cluster, old, new):
     return [(int(high, 16), int(low, 16)) for high, low in re.findall(r"(?m)^\d+\t(\w+)/(\w+)", history)]
 
 
-@scenario("P8", EIGHT, without={**TWO_NODES, **POSTGRESQL_ONLY})
+@scenario("P8", EIGHT, quick=("postgresql-2",), without={**TWO_NODES, **POSTGRESQL_ONLY})
 def test_promoted_short_of_a_fork(cluster):
     """By itself the server would call the timeline that it never reached its parent, and pg_rewind would believe that."""
     old = cluster.begin()
