@@ -21,38 +21,18 @@ struct position_timeline history_end(const struct position *position)
     return position->timelines[position->count - 1];
 }
 
-static bool append_timeline(struct position *position, struct position_timeline next)
-{
-    struct position_timeline last = history_end(position);
-
-    if (position->count == POSITION_ITEMS_MAX)
-        memmove(position->timelines, position->timelines + 1, --position->count * sizeof next);
-    position->timelines[position->count++] = next;
-    return next.timeline > last.timeline && next.lsn >= last.lsn;
-}
-
-/* Takes out the timelines that the server never reached (db/postgres/timeline.h), as the agent does. */
-static bool append_fork(struct position *position, struct position_timeline left)
-{
-    bool misstated = left.lsn < history_end(position).lsn && left.timeline > history_end(position).timeline;
-
-    while (misstated && position->count > 0 && history_end(position).lsn >= left.lsn)
-        left.timeline = position->timelines[--position->count].timeline;
-    return append_timeline(position, left);
-}
-
 bool history_parse(const char *text, struct position_timeline end, struct position *out)
 {
-    *out = (struct position){.kind = POSITION_TIMELINE};
-    for (; *(text += strspn(text, " \t\r\n")); text += strcspn(text, "\n")) {
-        struct position_timeline left;
-        int at = 0;
+    uint64_t misstated;
 
-        if (*text != '#' && (sscanf(text, "%" SCNu32 "%n", &left.timeline, &at) != 1 ||
-                             !lsn_parse(text + at, &left.lsn) || !append_fork(out, left)))
-            return false;
-    }
-    return append_timeline(out, end);
+    *out = (struct position){.kind = POSITION_TIMELINE};
+    int count = timeline_read_forks(end.timeline, text, out->timelines, POSITION_ITEMS_MAX - 1, &misstated);
+
+    if (end.timeline == 0 || count < 0 || (count > 0 && end.lsn < out->timelines[count - 1].lsn))
+        return false;
+    out->timelines[count] = end;
+    out->count = (unsigned)count + 1;
+    return true;
 }
 
 /* Of the timeline that has the byte before `lsn`. */

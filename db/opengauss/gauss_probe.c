@@ -224,7 +224,7 @@ static bool take_records(const PGresult *rows, struct timeline_history *out)
             return false;
         if (i < TIMELINE_HISTORY_MAX) {
             out->left[out->count].timeline = out->timeline;
-            out->left[out->count++].end = begins;
+            out->left[out->count++].lsn = begins;
         }
         out->timeline = (uint32_t)epoch;
     }

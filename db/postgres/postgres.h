@@ -66,13 +66,12 @@ struct adapter {
                                   keeps them connected */
     uint64_t swept;               /* the generation of the ops connection that is the only one */
     uint64_t password_started_us; /* the start of the server that has been given the replication password */
-    uint64_t
-        stopped_short_at; /* the ops connection's: the LSN at which a promotion last stopped the server */
-    uint32_t stopped_short_of; /* the same: the timeline that it was to forget */
-    unsigned stuck_in_a_row;   /* the housekeeping connection's */
-    unsigned source_timeouts;  /* the same: in a row, at its source, up to a limit */
-    uint64_t stalled_at;       /* the same: what it had received when only its receiver last failed */
-    struct pg_session source;  /* the housekeeping thread's second one, to a standby's source */
+    uint64_t stopped_short_at;    /* the ops connection's: where a promotion last stopped the server */
+    uint32_t stopped_short_of;    /* the same: the timeline that it was to forget */
+    unsigned stuck_in_a_row;      /* the housekeeping connection's */
+    unsigned source_timeouts;     /* the same: in a row, at its source, up to a limit */
+    uint64_t stalled_at;          /* the same: what it had received when only its receiver last failed */
+    struct pg_session source;     /* the housekeeping thread's second one, to a standby's source */
     /* the same: when the disks were asked for, and of which start */
     uint64_t disks_asked_us, disks_started_us;
     atomic_bool login_hangs; /* the login connection's last one was not answered */

@@ -26,40 +26,43 @@ void lsn_format(uint64_t lsn, char *text, size_t size)
 
 /* ---- histories ---- */
 
-/* Takes out the timelines that the server never reached. Returns the one that it really left at `end`. */
-static uint32_t forget_unreached(struct timeline_history *history, uint32_t parent, uint64_t end)
+int timeline_read_forks(uint32_t timeline, const char *text, struct position_timeline *forks, int max,
+                        uint64_t *misstated)
 {
-    history->misstated = end;
-    while (history->count > 0 && timeline_begin(history) >= end)
-        parent = history->left[--history->count].timeline;
-    return parent;
+    uint32_t previous = 0;
+    int count = 0;
+
+    *misstated = 0;
+    for (; *(text += strspn(text, " \t\r\n")); text = text_next_line(text)) {
+        struct position_timeline left;
+        int at = 0;
+
+        if (*text == '#')
+            continue;
+        if (sscanf(text, "%" SCNu32 "%n", &left.timeline, &at) != 1 || !lsn_parse(text + at, &left.lsn) ||
+            left.timeline <= previous || left.timeline >= timeline)
+            return -1;
+        previous = left.timeline;
+        if (count > 0 && left.lsn < forks[count - 1].lsn) {
+            *misstated = left.lsn;
+            /* What it really left is the timeline that has this LSN. */
+            while (count > 0 && forks[count - 1].lsn >= left.lsn)
+                left.timeline = forks[--count].timeline;
+        }
+        if (count == max)
+            memmove(forks, forks + 1, (size_t)--count * sizeof *forks);
+        forks[count++] = left;
+    }
+    return count;
 }
 
 bool timeline_parse_history(uint32_t timeline, const char *text, struct timeline_history *out)
 {
-    uint32_t previous = 0;
-
     *out = (struct timeline_history){.timeline = timeline};
-    for (; *text; text = text_next_line(text)) {
-        uint32_t parent;
-        uint64_t end;
-        int at = 0;
+    int count = timeline_read_forks(timeline, text, out->left, TIMELINE_HISTORY_MAX, &out->misstated);
 
-        text += strspn(text, " \t");
-        if (*text == '#' || *text == '\n' || *text == '\0')
-            continue;
-        if (sscanf(text, "%" SCNu32 "%n", &parent, &at) != 1 || !lsn_parse(text + at, &end) ||
-            parent >= timeline || (out->count > 0 && parent <= previous))
-            return false;
-        previous = parent;
-        if (end < timeline_begin(out))
-            parent = forget_unreached(out, parent, end);
-        if (out->count == TIMELINE_HISTORY_MAX)
-            memmove(&out->left[0], &out->left[1], --out->count * sizeof out->left[0]);
-        out->left[out->count].timeline = parent;
-        out->left[out->count++].end = end;
-    }
-    return out->count > 0;
+    out->count = count > 0 ? (unsigned)count : 0;
+    return count > 0;
 }
 
 bool timeline_leave_last(struct timeline_history *history)
@@ -72,13 +75,13 @@ bool timeline_leave_last(struct timeline_history *history)
 
 uint64_t timeline_begin(const struct timeline_history *history)
 {
-    return history->count ? history->left[history->count - 1].end : 0;
+    return history->count ? history->left[history->count - 1].lsn : 0;
 }
 
 uint32_t timeline_at(const struct timeline_history *history, uint64_t lsn)
 {
     for (unsigned i = 0; i < history->count; i++)
-        if (lsn <= history->left[i].end)
+        if (lsn <= history->left[i].lsn)
             return history->left[i].timeline;
     return history->timeline;
 }
@@ -88,8 +91,8 @@ void timeline_position(const struct timeline_history *history, uint64_t lsn, cha
     char place[20];
     size_t used = 0;
 
-    for (unsigned i = 0; i < history->count && history->left[i].end < lsn && used < size; i++) {
-        lsn_format(history->left[i].end, place, sizeof place);
+    for (unsigned i = 0; i < history->count && history->left[i].lsn < lsn && used < size; i++) {
+        lsn_format(history->left[i].lsn, place, sizeof place);
         used +=
             (size_t)snprintf(text + used, size - used, "%" PRIu32 "@%s,", history->left[i].timeline, place);
     }

@@ -7,7 +7,7 @@
  * a history file that has only a comment.
  *
  * A promoted standby names the newest timeline whose history it has as its parent, even if it never got that
- * far. Its history file then has a fork that lies behind the one before, and so has every later one. */
+ * far. Its history file then has a fork at a lower LSN than the one before it, and so has every later file. */
 #ifndef MHA_DB_POSTGRES_TIMELINE_H
 #define MHA_DB_POSTGRES_TIMELINE_H
 
@@ -15,25 +15,28 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "db/position/position.h"
+
 /* So many timelines that were left are kept; a standby that is further behind is rebuilt. */
 #define TIMELINE_HISTORY_MAX 32
 #define TIMELINE_FILE_BYTES 25
 
 struct timeline_history {
     uint32_t timeline; /* whose history it is */
-    uint64_t
-        misstated; /* the last fork that the file gives to such a parent, which misleads pg_rewind; 0: none */
+    /* The last fork that the file gives to a parent that was never reached. It misleads pg_rewind. 0: none. */
+    uint64_t misstated;
     unsigned count;
-    struct {
-        uint32_t timeline;
-        uint64_t end;             /* the LSN at which it was left */
-    } left[TIMELINE_HISTORY_MAX]; /* the oldest first */
+    struct position_timeline left[TIMELINE_HISTORY_MAX]; /* each up to its fork; the oldest first */
 };
 
 /* "16/B374D848". false: none. */
 bool lsn_parse(const char *text, uint64_t *lsn);
 void lsn_format(uint64_t lsn, char *text, size_t size);
 
+/* Reads the newest `max` forks from the history file of `timeline`, without the timelines that were never
+ * reached. Returns their number, or -1 if it is damaged. `misstated` is as in a struct timeline_history. */
+int timeline_read_forks(uint32_t timeline, const char *text, struct position_timeline *forks, int max,
+                        uint64_t *misstated);
 /* Parses the text of a history file. false: it names no timeline, as that of a skipped one; or it is damaged. */
 bool timeline_parse_history(uint32_t timeline, const char *text, struct timeline_history *out);
 /* Makes it the history of its parent. false: there is none. */
