@@ -113,9 +113,10 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
     if (probe->conninfo[0] || probe->has_receiver) /* at a first start nobody has frozen it */
         TRY(pg_stop_receiving(adapter, call, probe, err));
     TRY(stop_if_short_of_fork(adapter, call, probe, err));
-    TRY(skip_timelines(
-        adapter, timeline_for_epoch(epoch, pg_probe_base(probe, epoch), adapter->known[CONN_OPS].highest),
-        err));
+    /* Other servers still know a timeline that this one has forgotten. */
+    uint32_t newest = MAX(adapter->known[CONN_OPS].highest, adapter->stopped_short_of);
+
+    TRY(skip_timelines(adapter, timeline_for_epoch(epoch, pg_probe_base(probe, epoch), newest), err));
     pg_memory_enter(adapter, CONN_OPS)->closed_here = true;
     pg_memory_leave(adapter);
     /* Its own wait looks ten times a second. */
