@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs a command that finds a fetched MariaDB, with its tools and Galera, in place of the distribution's:
+# Runs a command that finds a fetched MariaDB, with its tools, client library and Galera, in place of the distribution's:
 #   as-installed.sh DIRECTORY COMMAND...
 # So neither the tests nor the product need to be told where it is. Nothing outside the command sees the mount.
 set -eu

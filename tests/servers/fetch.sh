@@ -6,7 +6,7 @@
 #   bin/          the programs, each with its own loader and libraries
 #   server.cnf    for --defaults-file: what a server needs to find its own files
 #   usr/          the packages' files; usr/include and usr/lib/ARCH have the client library
-#   installed/    of MariaDB: the files of the server, its tools and Galera alone, for as-installed.sh
+#   installed/    of MariaDB: the files of the server, its tools, its client library and Galera alone, for as-installed.sh
 set -eu
 
 # The suite keeps only its newest build, so this names a series: an exact version would be gone with the next security update.
@@ -49,7 +49,7 @@ own_apt --no-install-recommends --download-only install $packages >>"$prefix/apt
 for package in "$prefix"/apt/cache/archives/*.deb; do
     case ${package##*/} in
     perl* | libperl* | linux-libc-dev* | libc6-dev* | libc-dev-bin* | libc-gconv* | systemd*) ;;
-    mariadb-server* | mariadb-client* | mariadb-backup* | galera-*)
+    mariadb-server* | mariadb-client* | mariadb-backup* | galera-* | libmariadb3_*)
         dpkg-deb -x "$package" "$prefix"
         dpkg-deb --fsys-tarfile "$package" | tar -t | grep '^\./usr/\(s\?bin\|lib\|share/mariadb\)/.*[^/]$' >>"$prefix/own" || :
         ;;
