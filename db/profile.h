@@ -8,6 +8,9 @@
 #include "db/catalogue.h"
 
 #define PROFILE_VERSION_BYTES 64
+/* An option for MariaDB's programs. From 11.4 on, they would refuse a server without TLS or with an expired
+ * certificate, even on its socket. */
+#define MARIADB_TRUST_SOCKET "loose-disable-ssl-verify-server-cert"
 
 struct db_profile {
     const char *name;    /* database.kind (kind.h), and spec.engine */

@@ -154,10 +154,6 @@ static enum error_code request_dump(MYSQL *mysql, const struct log_place *place,
 
 static enum error_code log_in(MYSQL *mysql, const struct db_settings *database, struct error *err)
 {
-#ifdef MARIADB_BASE_VERSION
-    /* Or Connector/C 3.4 would use TLS even on a Unix socket. */
-    mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &(my_bool){0});
-#endif
     if (!connection_to_own(mysql, database, NULL))
         return error_set(err, ERR_IO, "%s", mysql_error(mysql));
     return mysql_get_ssl_cipher(mysql)

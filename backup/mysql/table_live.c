@@ -13,6 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/distribution.h"
 #include "common/base/program_path.h"
+#include "db/profile.h"
 
 #define LOCKS_US 60000000u
 #define BETWEEN_TRIES_US 1000000u
@@ -63,7 +64,7 @@ static enum error_code start_client(struct load *load, struct table_client *clie
                           "--local-infile=0",
                           "--max-allowed-packet=1G",
                           "--default-character-set=utf8mb4",
-                          load->mariadb ? NULL : "--skip-binary-as-hex",
+                          load->mariadb ? "--" MARIADB_TRUST_SOCKET : "--skip-binary-as-hex",
                           NULL};
     const char *env[TOOL_VARIABLES_MAX + 1] = {SPRINTF("HOME=%s", getenv("HOME") ?: "/root")};
     struct text text = {0};

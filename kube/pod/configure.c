@@ -379,7 +379,7 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
     add_settings(pod->spec, server, out);
     text_add(out, "\n[client]\nsocket = " POD_MYSQL_SOCKET "\n");
     if (server->engine->catalogue == CATALOGUE_MARIADB) {
-        text_add(out, POD_TRUST_SOCKET "[mariadb-backup]\n");
+        text_add(out, MARIADB_TRUST_SOCKET "\n[mariadb-backup]\n");
         configure_option("password", server->passwords.agent, out);
     }
     tls_options_include(pod->spec, out);

@@ -15,8 +15,6 @@
 #define POD_ROOT_LOGIN KUBE_ETC "/root.cnf" /* for MySQL's and MariaDB's clients */
 #define POD_PLUGINS KUBE_ETC "/plugin"
 #define POD_MYSQL_SOCKET KUBE_RUN "/mysqld.sock"
-/* A line for an option file. From 11.4 on, MariaDB's clients would refuse a server without TLS, even on its socket. */
-#define POD_TRUST_SOCKET "loose-disable-ssl-verify-server-cert\n"
 #define POD_COPY_USER "mha4rdb-copy" /* mariadb-backup's account; POD_MYSQL_OPTIONS has its password */
 /* Runs the script that follows. That account may not ask for mariadb-donate's checkpoint. */
 #define POD_COPY_ENV \

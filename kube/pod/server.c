@@ -56,7 +56,7 @@ enum error_code pod_server_before_start(const struct db_profile *engine, struct 
 
 void pod_server_login(const char *user, const char *password, struct text *out)
 {
-    text_add(out, "[client-mariadb]\n" POD_TRUST_SOCKET);
+    text_add(out, "[client-mariadb]\n" MARIADB_TRUST_SOCKET "\n");
     text_add(out, "[client]\nsocket = " POD_MYSQL_SOCKET "\ndefault-character-set = utf8mb4\n");
     configure_option("user", user, out);
     configure_option("password", password, out);

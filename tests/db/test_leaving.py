@@ -8,9 +8,11 @@ import threading
 import pymysql
 import pytest
 
+from authority import Authority
 from clients import create_orders
 from mysql_server import MYSQL
 from sql_server import BUILD, ROOT
+from test_verified import put
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
 
@@ -48,6 +50,20 @@ def test_a_former_primary_works_once_it_is_opened(pair, password):
     first.server.open_by_hand()
     pair[1].server.kill()  # nobody acknowledges any more
     assert writes(first.server)
+
+
+@pytest.mark.kinds("mariadb")
+@pytest.mark.parametrize("certificate", ["none", "expired"])
+@pytest.mark.parametrize("password", ["kept", "lost"])
+def test_the_socket_needs_no_valid_certificate(make_server, make_worker, certificate, password):
+    """From 11.4 on, MariaDB's library and programs verify the server even there: https://github.com/jsuto/piler/pull/483"""
+    server = make_server(1, start=False)
+    path = put(server, "server.pem", Authority().issue(server.host, days=-1))
+    worker = make_worker(server.start(*["--skip-ssl"] if certificate == "none" else [f"--ssl-cert={path}", f"--ssl-key={path}"]))
+    worker.open(3)
+    if password == "lost":
+        os.unlink(os.path.join(worker.dir, "password"))
+    assert "accepts writes" in leave(worker)
 
 
 def test_one_that_accepts_writes_is_left_as_it_is(server, worker):

@@ -60,6 +60,16 @@ def test_a_table_that_has_just_been_imported(pair):
 
 
 @pytest.mark.full
+def test_a_donor_without_tls(pair):
+    """From 11.4 on, the checkpoint's client and mariadb-backup both demand it by default."""
+    primary, replica = pair
+    primary.server.stop()
+    primary.server.start("--skip-ssl")
+    primary.server.open_by_hand()
+    test_a_table_that_has_just_been_imported(pair)
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("same_series", [True, False])
 def test_upgrade_info_stays_if_it_is_true_of_the_copy(pair, same_series):
     """No copy has these files either."""

@@ -1,6 +1,7 @@
 """mhactl restore --table and --database, beside a writer whose acknowledged rows are checked."""
 
 import contextlib
+import functools
 import os
 import re
 import signal
@@ -437,7 +438,8 @@ def dropped_table(make_cluster, kind, megabytes):
 
 @pytest.mark.quick
 def test_a_dropped_table_comes_back(make_cluster, monkeypatch):
-    story = dropped_table(make_cluster, "mariadb", 5)
+    """The servers have no TLS, which MariaDB's programs demand by default from 11.4 on."""
+    story = dropped_table(functools.partial(make_cluster, server_extra="skip_ssl\n"), "mariadb", 5)
     story.wait_archived()
     target = story.mhactl("backup", "find", "--since", "1h", "--table", "d.big").stdout.split("before:")[-1].split()[0]
     monkeypatch.setenv("TMPDIR", story.work)
