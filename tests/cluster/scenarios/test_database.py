@@ -170,8 +170,13 @@ def test_10_disk_full_for_a_moment_alone(cluster):
     assert cluster.judge() == []
 
 
+def with_room_for_a_copy(kind):
+    """The server may be left with a transaction in its log that it cannot truncate, and is then rebuilt."""
+    return 2 * disk_mb(kind)
+
+
 @pytest.mark.separate_users
-@scenario(10, TEN, quick=("mysql-2",), database_extra=PROBE, disk_mb=disk_mb)
+@scenario(10, TEN, quick=("mysql-2",), database_extra=PROBE, disk_mb=with_room_for_a_copy)
 def test_10_file_system_read_only(cluster):
     cluster.begin()
     old, new, _gap = fail_over(cluster, lambda old: old.disk.fail(), 60)
@@ -181,7 +186,7 @@ def test_10_file_system_read_only(cluster):
 
 
 @pytest.mark.separate_users
-@scenario(10, TEN, database_extra=PROBE, disk_mb=disk_mb, disk_folders=ONE_DISK)
+@scenario(10, TEN, database_extra=PROBE, disk_mb=with_room_for_a_copy, disk_folders=ONE_DISK)
 def test_10_file_system_of_all_read_only(cluster):
     """What a member cannot write it does not promise: it ends."""
     cluster.begin()
