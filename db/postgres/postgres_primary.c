@@ -99,6 +99,18 @@ static enum error_code stop_if_short_of_fork(struct adapter *adapter, struct ada
                      probe->history.timeline);
 }
 
+/* Other servers still know a timeline that this one has forgotten, and promotions by hand may have put that above
+ * the epoch's. The epochs since the last record then keep two servers apart that have both forgotten it. */
+static uint32_t next_timeline(const struct adapter *adapter, const struct pg_probe *probe, uint64_t epoch)
+{
+    uint32_t wanted =
+        timeline_for_epoch(epoch, pg_probe_base(probe, epoch), adapter->known[CONN_OPS].highest);
+
+    if (wanted > adapter->stopped_short_of)
+        return wanted;
+    return adapter->stopped_short_of + (epoch > probe->epoch ? (uint32_t)(epoch - probe->epoch) : 1);
+}
+
 static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call,
                                     struct pg_probe *probe, struct error *err)
 {
@@ -113,10 +125,7 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
     if (probe->conninfo[0] || probe->has_receiver) /* at a first start nobody has frozen it */
         TRY(pg_stop_receiving(adapter, call, probe, err));
     TRY(stop_if_short_of_fork(adapter, call, probe, err));
-    /* Other servers still know a timeline that this one has forgotten. */
-    uint32_t newest = MAX(adapter->known[CONN_OPS].highest, adapter->stopped_short_of);
-
-    TRY(skip_timelines(adapter, timeline_for_epoch(epoch, pg_probe_base(probe, epoch), newest), err));
+    TRY(skip_timelines(adapter, next_timeline(adapter, probe, epoch), err));
     pg_memory_enter(adapter, CONN_OPS)->closed_here = true;
     pg_memory_leave(adapter);
     /* Its own wait looks ten times a second. */

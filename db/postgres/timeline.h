@@ -34,7 +34,7 @@ bool lsn_parse(const char *text, uint64_t *lsn);
 void lsn_format(uint64_t lsn, char *text, size_t size);
 
 /* Reads the newest `max` forks from the history file of `timeline`, without the timelines that were never
- * reached. Returns their number, or -1 if it is damaged. `misstated` is as in a struct timeline_history. */
+ * reached. Returns their number, or -1 if the file is damaged. `misstated`: see struct timeline_history. */
 int timeline_read_forks(uint32_t timeline, const char *text, struct position_timeline *forks, int max,
                         uint64_t *misstated);
 /* Parses the text of a history file. false: it names no timeline, as that of a skipped one; or it is damaged. */

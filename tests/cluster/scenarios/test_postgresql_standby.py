@@ -171,10 +171,10 @@ def test_promoted_by_hand_short_of_a_fork(cluster):
 
 @scenario("P8", EIGHT, without={**NEEDS_THIRD, **POSTGRESQL_ONLY})
 def test_both_standbys_are_short_of_a_fork(cluster):
-    """The timeline has a number that promotions by hand have reached before the epochs did."""
+    """The timeline has a number that promotions by hand reached before the epochs did."""
     old = cluster.begin()
     timeline = old.server.position().timeline
-    unreached = timeline + 5
+    unreached, epoch = timeline + 20, cluster.known_status()["primary"]["epoch"]
     before = pathlib.Path(old.server.datadir, "pg_wal/%08X.history" % timeline).read_bytes()
     histories = {"%08X.history" % skipped: b"# mha4rdb: skipped\n" for skipped in range(timeline + 1, unreached)}
     histories["%08X.history" % unreached] = before + b"%d\t1/0\tno recovery target specified\n" % timeline
@@ -182,7 +182,8 @@ def test_both_standbys_are_short_of_a_fork(cluster):
         give_histories(standby, histories)
     _, new, _ = fail_over(cluster, lambda node: node.power_off(), 60)
     assert "forget timeline %d" % unreached in new.host.log("agent")
-    assert new.server.position().timeline > unreached, "the other standby knows other timelines by those numbers"
+    # The other standby knows other timelines by the lower numbers, and may have been promoted in an epoch between.
+    assert new.server.position().timeline == unreached + cluster.known_status()["primary"]["epoch"] - epoch
     old.power_on()
     rejoin(cluster, old)
     assert cluster.judge() == []
