@@ -8,7 +8,7 @@
 #include "db/catalogue.h"
 
 #define PROFILE_VERSION_BYTES 64
-/* An option for MariaDB's programs. From 11.4 on, they would refuse a server without TLS or with an expired
+/* An option for MariaDB's programs. From 11.4 on, they otherwise refuse a server with no TLS or an expired
  * certificate, even on its socket. */
 #define MARIADB_TRUST_SOCKET "loose-disable-ssl-verify-server-cert"
 

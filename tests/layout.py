@@ -203,8 +203,8 @@ def bare_paths() -> list[str]:
     return [f"{path} puts a path into a command; use PASTED(SHELL, ...)" for path in sorted(bare - set(BARE_PATHS))]
 
 
-# Where a connection to a server may be opened, or a client's TLS option named. Those of backup/ are to sockets of their own host.
-DIALLERS = {"db/peer_tls.c", "db/peer_tls.h", "db/mysql/connection.c", "db/postgres/session.c", "backup/mysql/dump.c", "backup/mysql/scratch.c"}
+# Where a connection to a server may be opened, or a client's TLS option named. That of backup/ is to a socket of its own host.
+DIALLERS = {"db/peer_tls.c", "db/peer_tls.h", "db/mysql/connection.c", "db/postgres/session.c", "backup/mysql/scratch.c"}
 
 
 def own_connections() -> list[str]:

@@ -27,7 +27,7 @@ MYSQL *connection_new(unsigned connect_s, unsigned read_s)
         return NULL;
     mysql_options(mysql, MYSQL_OPT_LOCAL_INFILE, &off); /* a server could ask for one of our files */
 #ifdef MARIADB_BASE_VERSION
-    /* Or some builds of Connector/C 3.4 would demand TLS and a valid certificate even on a Unix socket. */
+    /* Otherwise, some builds of Connector/C 3.4 demand TLS and a valid certificate even on a Unix socket. */
     mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &(my_bool){0});
 #endif
     mysql_options(mysql, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);

@@ -73,7 +73,7 @@ static void test_no_server_can_ask_for_a_file(void)
     stand_in(db_mariadb.client, "cat; echo \"$@\"");
     CU_ASSERT_EQUAL_FATAL(server_ask(&host, "", &words, &err), ERR_OK);
     CU_ASSERT_PTR_NOT_NULL(strstr(words.data, " --local-infile=0"));
-    /* or an expired certificate could not be renewed */
+    /* Otherwise, an expired certificate could not be renewed. */
     CU_ASSERT_PTR_NOT_NULL(strstr(words.data, " --loose-disable-ssl-verify-server-cert"));
     text_free(&words);
 }
