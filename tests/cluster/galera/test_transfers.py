@@ -20,7 +20,8 @@ def replace_disk(node):
 
 
 def test_empty_servers_form_a_cluster_by_themselves(make_cluster):
-    cluster, *_ = begun(make_cluster, server_class=FreshGalera)
+    """They have no TLS, and so the line that docs/galera.md asks for."""
+    cluster, *_ = begun(make_cluster, server_class=FreshGalera, server_extra="skip_ssl\n[mariadb-backup]\ndisable-ssl-verify-server-cert\n[mysqld]\n")
     assert bootstraps(cluster) == 1
     ends_well(cluster, copied=[node for node in cluster.data if not node.server.bootstraps()])
 
