@@ -5,7 +5,7 @@ from bed.host import wait_for
 from bed.settings import mend_nodes
 from members import listed, member
 from scenario import scenario
-from steps import ELECTION_MS, fail_over, gap_ms, switch_over
+from steps import ELECTION_MS, fail_over, gap_ms, hand_over
 
 
 def restart_agent(cluster, node):
@@ -52,8 +52,7 @@ def test_two_become_three(cluster):
 
     # The mended files are read; the third one serves; and it may fail, with no arbiter to help.
     restart_agent(cluster, replica)
-    result = switch_over(cluster, "--to", "db3")
-    assert result.returncode == 0, result
+    hand_over(cluster, third, cluster.data[0])
     assert cluster.wait_primary(20, but=primary) is third
     cluster.wait_in_sync(60)
     restart_agent(cluster, primary)
