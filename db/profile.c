@@ -16,7 +16,7 @@
     .product = "MariaDB", .catalogue = CATALOGUE_MARIADB, .oldest = {"10.6"}, .image = "mariadb:11.8", \
     .first_image = "mariadb:11.4", .server = "mariadbd", .client = "mariadb",                          \
     .dump = {"mariadb-dump", DUMP_OPTIONS}, MYSQL_CLIENT, .backup_tools = "setsid",                    \
-    .telltale = "aria_log_control", .stop_signal = SIGTERM
+    .socket_option = "--" MARIADB_TRUST_SOCKET, .telltale = "aria_log_control", .stop_signal = SIGTERM
 
 const struct db_profile db_mariadb = {
     .name = "mariadb",

@@ -23,6 +23,7 @@ struct db_profile {
     const char *first_image; /* the default of 0.3.0, which its clusters keep; NULL: the same */
     const char *server, *client;
     const char *client_option;     /* for a superuser's session in a pod */
+    const char *socket_option;     /* for its client on the socket; NULL: none */
     const char *dump[8];           /* the command that prints one database as SQL; then NULL */
     const char *database_variable; /* names that database; NULL: the last argument does */
     enum quoting setting_quotes;

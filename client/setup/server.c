@@ -160,8 +160,7 @@ enum error_code server_ask(const struct setup_host *host, const char *statements
     snprintf(socket, sizeof socket, "--socket=%s", host->socket);
     /* Whoever answers there could otherwise ask for one of root's files. */
     code = run_capture(ARGV(host->server->client, socket, "--batch", "--skip-column-names",
-                            "--connect-timeout=5", "--local-infile=0",
-                            host->server->catalogue == CATALOGUE_MARIADB ? "--" MARIADB_TRUST_SOCKET : NULL),
+                            "--connect-timeout=5", "--local-infile=0", host->server->socket_option),
                        statements, ASK_MS, rows, err);
     if (code == ERR_REFUSED && (strstr(err->text, "ERROR 1045") || strstr(err->text, "ERROR 1698")))
         return error_prefix(err,

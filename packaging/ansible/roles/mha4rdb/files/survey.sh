@@ -47,9 +47,9 @@ done
 # "data 1" if the server has a user's data, "data 0" if not, and nothing if it cannot be asked. mhactl is not there yet.
 case ${2:-} in
 mariadb | galera | mysql)
-	client="mariadb --loose-disable-ssl-verify-server-cert"
+	client=mariadb
 	[ "$2" != mysql ] || client=mysql
-	timeout 30 $client --host=localhost --protocol=socket --local-infile=0 --batch --skip-column-names -e "SELECT CONCAT('data ',
+	timeout 30 $client --host=localhost --protocol=socket --local-infile=0 --loose-disable-ssl-verify-server-cert -BNe "SELECT CONCAT('data ',
 		EXISTS (SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'test') OR
 		EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT LIKE '#mysql50#%' AND
 			SCHEMA_NAME NOT IN ('mysql', 'sys', 'test', 'mha4rdb', 'information_schema', 'performance_schema')))"
