@@ -56,7 +56,7 @@ def test_a_former_primary_works_once_it_is_opened(pair, password):
 @pytest.mark.parametrize("certificate", ["none", "expired"])
 @pytest.mark.parametrize("password", ["kept", "lost"])
 def test_the_socket_needs_no_valid_certificate(make_server, make_worker, certificate, password):
-    """From 11.4 on, MariaDB's library and programs verify the server even there: https://github.com/jsuto/piler/pull/483"""
+    """From 11.4 on, MariaDB's programs and some builds of its library verify it there: https://github.com/jsuto/piler/pull/483"""
     server = make_server(1, start=False)
     path = put(server, "server.pem", Authority().issue(server.host, days=-1))
     worker = make_worker(server.start(*["--skip-ssl"] if certificate == "none" else [f"--ssl-cert={path}", f"--ssl-key={path}"]))

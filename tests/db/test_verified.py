@@ -45,9 +45,10 @@ def renew(server, pem):
 def certified(make_server, kind, monkeypatch):
     monkeypatch.setenv("HOME", "/nonexistent")  # libpq gives up where it may not look for a certificate
 
-    def make(number, pem=None):
+    def make(number, pem=None, host=HOST):
         server = make_server(number, start=False)
-        path = put(server, "server.pem", pem or OURS.issue(HOST))
+        server.host = host
+        path = put(server, "server.pem", pem or OURS.issue(host))
         server.options += (["--ssl=on", f"--ssl-cert-file={path}", f"--ssl-key-file={path}"] if kind == "postgresql"
                            else [f"--ssl-cert={path}", f"--ssl-key={path}"])
         return server.start()
@@ -197,33 +198,34 @@ def test_tls_without_a_ca_works_with_any_method(certified, attach):
 
 @every_kind
 @cures("certificate-expires", "certificate-invalid", "certificate-lacks-address", "ca-unreadable")
-def test_what_a_check_says_of_the_own_certificate(certified, attach):
-    worker = attach(certified(1))
+def test_what_a_check_says_of_the_own_certificate(certified, attach, kind):
+    host = ELSEWHERE if kind == "mariadb" else HOST
+    worker = attach(certified(1, host=host))
     server, vips = worker.server, ["192.0.2.10", "2001:db8::10"]
 
     def after(pem):
         renew(server, pem)
         return found(worker, addresses=vips)
 
-    assert after(OURS.issue(HOST, *vips, days=40)) == {}
+    assert after(OURS.issue(host, *vips, days=40)) == {}
     assert abs(worker.fresh()["certificate_expires_s"] - time.time() - 40 * 86400) < 120
     for days, fatal in ((9, False), (1, True)):
-        (name, finding), = after(OURS.issue(HOST, *vips, days=days)).items()
+        (name, finding), = after(OURS.issue(host, *vips, days=days)).items()
         assert (name, finding["fatal"], finding["remedy"]) == ("certificate-expires", fatal, RENEW % "n1")
         assert time.strftime("it expires on %F", time.gmtime(worker.fresh()["certificate_expires_s"])) in finding["problem"]
-    (name, finding), = after(OURS.issue(HOST, vips[0])).items()
+    (name, finding), = after(OURS.issue(host, vips[0])).items()
     assert name == "certificate-lacks-address" and vips[1] in finding["problem"] and not finding["fatal"]
     unknown = "self-signed certificate in" if server.kind == "mysql" else "unable to get local issuer"  # MySQL sends the CA along
-    for case, cause in (("another CA", unknown), ("another name", "subjectAltName lacks " + HOST), ("expired", "it expired on")):
+    for case, cause in (("another CA", unknown), ("another name", "subjectAltName lacks " + host), ("expired", "it expired on")):
         if (case, server.kind) == ("expired", "mysql"):
             continue  # it would not load that
-        findings = after(IMPOSTORS[case](HOST))
+        findings = after(IMPOSTORS[case](host))
         assert set(findings) == {"certificate-invalid", "replication-tls"} and cause in findings["certificate-invalid"]["problem"], findings
         assert all(f["fatal"] and f["remedy"].startswith("mhactl certificate renew") for f in findings.values())
 
     put(server, "ca.pem", ("\ufeff" + OURS.pem + ENDING.pem).replace("\n", " \r\n"), 0o644)
-    assert "the certificate of its CA expires on" in after(ENDING.issue(HOST, *vips))["certificate-expires"]["problem"]
-    assert after(OURS.issue(HOST, *vips)) == {}
+    assert "the certificate of its CA expires on" in after(ENDING.issue(host, *vips))["certificate-expires"]["problem"]
+    assert after(OURS.issue(host, *vips)) == {}
     put(server, "ca.pem", "nothing", 0o644)
     assert "has no certificate" in found(worker, addresses=vips)["ca-unreadable"]["problem"]
     put(server, "ca.pem", OURS.pem, 0o644)
