@@ -99,16 +99,12 @@ static enum error_code stop_if_short_of_fork(struct adapter *adapter, struct ada
                      probe->history.timeline);
 }
 
-/* Other servers still know a timeline that this one has forgotten, and promotions by hand may have put that above
- * the epoch's. The epochs since the last record then keep two servers apart that have both forgotten it. */
 static uint32_t next_timeline(const struct adapter *adapter, const struct pg_probe *probe, uint64_t epoch)
 {
     uint32_t wanted =
         timeline_for_epoch(epoch, pg_probe_base(probe, epoch), adapter->known[CONN_OPS].highest);
 
-    if (wanted > adapter->stopped_short_of)
-        return wanted;
-    return adapter->stopped_short_of + (epoch > probe->epoch ? (uint32_t)(epoch - probe->epoch) : 1);
+    return timeline_above_forgotten(wanted, adapter->stopped_short_of, epoch, probe->epoch);
 }
 
 static enum error_code end_recovery(struct adapter *adapter, struct adapter_call *call,

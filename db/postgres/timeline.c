@@ -110,6 +110,11 @@ uint32_t timeline_for_epoch(uint64_t epoch, const int64_t *base, uint32_t newest
     return wanted > (int64_t)newest && wanted <= UINT32_MAX ? (uint32_t)wanted : newest + 1;
 }
 
+uint32_t timeline_above_forgotten(uint32_t wanted, uint32_t forgotten, uint64_t epoch, uint64_t recorded)
+{
+    return wanted > forgotten ? wanted : forgotten + (epoch > recorded ? (uint32_t)(epoch - recorded) : 1);
+}
+
 int64_t timeline_base(uint64_t epoch, const int64_t *base, uint32_t timeline)
 {
     int64_t least = (int64_t)timeline - (int64_t)epoch;

@@ -52,6 +52,10 @@ void timeline_position(const struct timeline_history *history, uint64_t lsn, cha
  * of; `base`: of the newest epoch record, NULL where there is none: `newest` stands in for it then,
  * which is the same on all copies of a server. */
 uint32_t timeline_for_epoch(uint64_t epoch, const int64_t *base, uint32_t newest);
+/* What becomes of `wanted` on a server that was made to forget the timeline `forgotten` (0: none). Others still
+ * know that one, and promotions by hand may have put it above the epoch's. The epochs since the server's last
+ * record, which is of `recorded`, then keep two servers apart that have both forgotten it. */
+uint32_t timeline_above_forgotten(uint32_t wanted, uint32_t forgotten, uint64_t epoch, uint64_t recorded);
 /* For the record of `epoch`, written on `timeline`. It never shrinks, and grows if a server was promoted by
  * hand. */
 int64_t timeline_base(uint64_t epoch, const int64_t *base, uint32_t timeline);

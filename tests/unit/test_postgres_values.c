@@ -269,6 +269,20 @@ static void test_timelines_without_a_record(void)
     }
 }
 
+static void test_forgotten_timeline(void)
+{
+    CU_ASSERT_EQUAL(timeline_above_forgotten(4, 0, 3, 2), 4);
+    CU_ASSERT_EQUAL(timeline_above_forgotten(13, 12, 9, 2), 13);
+    CU_ASSERT_EQUAL(timeline_above_forgotten(12, 12, 2, 2), 13);
+    /* Two standbys with the record of epoch 2 have both forgotten timeline 12. */
+    for (uint64_t epoch = 3; epoch < 10; epoch++) {
+        uint32_t first = timeline_above_forgotten((uint32_t)epoch + 1, 12, epoch, 2);
+
+        CU_ASSERT_TRUE(first > 12);
+        CU_ASSERT_TRUE(timeline_above_forgotten((uint32_t)epoch + 2, 12, epoch + 1, 2) > first);
+    }
+}
+
 static void test_base(void)
 {
     const int64_t base = 1;
@@ -320,6 +334,7 @@ int main(void)
     CU_add_test(suite, "a long history", test_long_history);
     CU_add_test(suite, "the timeline of an epoch", test_timeline_of_an_epoch);
     CU_add_test(suite, "timelines without a record", test_timelines_without_a_record);
+    CU_add_test(suite, "the timeline after a forgotten one", test_forgotten_timeline);
     CU_add_test(suite, "the base", test_base);
     CU_add_test(suite, "WAL files", test_wal_files);
     CU_add_test(suite, "where records begin and end", test_records);
