@@ -78,8 +78,8 @@ bool policy_acknowledgers_are(const struct policy_input *input, struct policy_ou
         if (policy_databases(input) <= 2)
             return true; /* there is nobody else */
         policy_set_reason(output,
-                          "the database adapter does not report which replicas may acknowledge: with more "
-                          "than two data nodes no commit can wait for a replica");
+                          "the database does not report which replicas may acknowledge; with more than two "
+                          "data nodes the commit rule cannot change until it does");
         return false;
     }
     for (unsigned i = 0; i < who->count; i++)
