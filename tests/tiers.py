@@ -26,7 +26,7 @@ CORE = {
     # one for each program that those leave out
     "tests/vip/test_lease.py::test_release_is_done_when_it_is_answered": (),
     "tests/db/test_trim_binlog.py::test_zeros_behind_a_power_cut": (),
-    "tests/rebuild/test_rebuild.py::test_a_diverged_node_under_load": ("mariadb", "mysql"),
+    "tests/rebuild/test_set_aside.py::test_a_diverged_node_under_load": ("mariadb", "mysql"),
     "tests/rebuild/test_postgresql_rebuild.py::test_an_old_primary_is_rewound_under_load": (),
     SCENARIOS + "test_programs.py::test_arbiter_killed_moves_nothing": (),
     "tests/cluster/test_gate_answers.py::test_the_gate_tells_what_is": (),
