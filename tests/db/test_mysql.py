@@ -341,6 +341,9 @@ def test_tagged_transactions(pair):
     assert second.open(5)["open"]
 
 
+test_tagged_transactions.__test__ = series.of("mysql") >= (8, 3)
+
+
 def test_many_commits_that_wait_are_no_trouble(make_server, make_worker):
     """As they do when a replica is lost: the text that names them all is long."""
     first = make_worker(make_server(1, "--max-connections=1000", "--binlog-group-commit-sync-delay=300000"))
