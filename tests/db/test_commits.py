@@ -37,6 +37,31 @@ def test_the_agents_own_write_holds_up_no_fence(pair):
     second.server.process.send_signal(signal.SIGCONT)
 
 
+@pytest.mark.kinds("mysql")
+def test_an_earlier_workers_commit_does_not_delay_the_lifting_of_the_rule(pair, make_worker):
+    """It waits behind a client's, and no KILL ends it: only the lifting does."""
+    first, second = pair
+    first.ask("set_commit_rule", epoch=3, acks=1)
+    second.server.pause()
+    with first.server.root() as c:
+        c.execute("SET sql_log_bin = 0")
+        c.execute("GRANT INSERT ON shop.* TO mha4rdb@localhost")
+    client = Writer(first.server, 900).begun()
+    first.wait(lambda o: o["waiting_commits"] > 0)
+    Writer(first.server, 901, "mha4rdb", "agent-secret").begun()
+    first.lease(3, 60, paused=True)
+    first.send("stop")
+    assert first.exited() == 0
+    successor = make_worker(first.server)
+    successor.wait(lambda o: o["open"])
+    successor.lease(3, 60)
+    successor.ask("set_commit_rule", epoch=3, acks=0)
+    assert successor.waited < 2.5  # a session that does not end is waited for for 3 s
+    client.join(20)
+    assert client.told == "ok"
+    second.server.process.send_signal(signal.SIGCONT)
+
+
 @pytest.mark.full
 @pytest.mark.kinds("mariadb")
 @pytest.mark.parametrize("how", ["close", "fence"])
