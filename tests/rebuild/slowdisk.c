@@ -1,4 +1,4 @@
-/* slowdisk.so - LD_PRELOAD: the call that SLOWDISK_CALL names (unlink or fdatasync) takes SLOWDISK_US for
+/* slowdisk.so - LD_PRELOAD: the call that SLOWDISK_CALL names (unlink or sync) takes SLOWDISK_US for
  * each file of the database `shop` and of a clone, as with files of a terabyte. */
 #include <dlfcn.h>
 #include <stdio.h>
@@ -21,16 +21,27 @@ int unlink(const char *path)
     return next(path);
 }
 
-int fdatasync(int fd)
+static int slow_sync(const char *name, int fd)
 {
     char link[64], path[4096];
     ssize_t size;
     int (*next)(int);
 
-    *(void **)&next = dlsym(RTLD_NEXT, "fdatasync");
+    *(void **)&next = dlsym(RTLD_NEXT, name);
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     size = readlink(link, path, sizeof path - 1);
     path[size < 0 ? 0 : size] = '\0';
-    delay("fdatasync", path);
+    delay("sync", path);
     return next(fd);
+}
+
+int fdatasync(int fd)
+{
+    return slow_sync("fdatasync", fd);
+}
+
+/* What MySQL 8.0 calls by default. */
+int fsync(int fd)
+{
+    return slow_sync("fsync", fd);
 }

@@ -184,7 +184,7 @@ def test_a_copy_that_cannot_be_checked_goes_on(pair, obstacle):
 def test_the_checkpoint_of_a_busy_donor_is_cut_short(pair):
     """The statement goes on until the log stands still, and here it never does."""
     primary, replica = pair
-    start_on_a_slow_disk(primary, "fdatasync", 0.3)
+    start_on_a_slow_disk(primary, "sync", 0.3)
     primary.open()
     load = Load(primary)
     job = replica.receive(primary, timeout_s=30).copying()

@@ -82,7 +82,7 @@ def phases(job):
 
 @pytest.mark.full
 @pytest.mark.kinds("mysql")
-@pytest.mark.parametrize("call, seconds, phase", [("unlink", 7, "dropping"), ("fdatasync", 1.7, "syncing")])
+@pytest.mark.parametrize("call, seconds, phase", [("unlink", 7, "dropping"), ("sync", 1.7, "syncing")])
 def test_a_stage_that_moves_no_bytes(pair, call, seconds, phase):
     """With terabytes the server drops its old files, and syncs the new ones, for longer than a copy may stand still."""
     primary, replica = pair
