@@ -227,7 +227,8 @@ const struct dialect_row mysqld_statements[] = {
     /* 0: no commit is under way; else a number that changes with each one that ends. */
     {STATEMENT_COMMITS_MARK, ANY,
      "SELECT IF(@@global.gtid_owned = '', 0, CRC32(@@global.gtid_executed) + 1)"},
-    /* Tried: 8.0.33 goes on saying that it compresses for the rest of the commit; 8.4.2 does not. */
+    /* Tried: 8.0.33 goes on saying that it compresses for the rest of the commit; 8.4.2 does not, and
+       there a long compression must not pass for a sync. */
     {STATEMENT_COMMITS_SYNCING, ANY,
      "SELECT COALESCE(SUM(STATE IN ('waiting for handler commit', 'Compressing transaction changes.')) "
      "AND NOT SUM(STATE LIKE 'Waiting for semi-sync%'), 0) FROM information_schema.PROCESSLIST"},

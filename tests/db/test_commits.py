@@ -5,6 +5,7 @@ import signal
 import pytest
 
 from clients import Writer, wait_for
+from sql_server import AGENT_PASSWORD, AGENT_USER
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
 
@@ -45,10 +46,10 @@ def test_an_earlier_workers_commit_does_not_delay_the_lifting_of_the_rule(pair, 
     second.server.pause()
     with first.server.root() as c:
         c.execute("SET sql_log_bin = 0")
-        c.execute("GRANT INSERT ON shop.* TO mha4rdb@localhost")
+        c.execute(f"GRANT INSERT ON shop.* TO {AGENT_USER}@localhost")
     client = Writer(first.server, 900).begun()
     first.wait(lambda o: o["waiting_commits"] > 0)
-    Writer(first.server, 901, "mha4rdb", "agent-secret").begun()
+    Writer(first.server, 901, AGENT_USER, AGENT_PASSWORD).begun()
     first.lease(3, 60, paused=True)
     first.send("stop")
     assert first.exited() == 0
@@ -56,7 +57,7 @@ def test_an_earlier_workers_commit_does_not_delay_the_lifting_of_the_rule(pair, 
     successor.wait(lambda o: o["open"])
     successor.lease(3, 60)
     successor.ask("set_commit_rule", epoch=3, acks=0)
-    assert successor.waited < 2.5  # a session that does not end is waited for for 3 s
+    assert successor.waited < 2.5  # the worker gives a session 3 s to end
     client.join(20)
     assert client.told == "ok"
     second.server.process.send_signal(signal.SIGCONT)

@@ -1,4 +1,4 @@
-"""A replica's database made anew from a donor; on real servers, from outside."""
+"""Rebuilding a replica from a donor, on real servers."""
 
 import os
 import re

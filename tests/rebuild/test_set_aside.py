@@ -1,4 +1,4 @@
-"""What a replica had alone is set aside before its database is made anew, or the rebuild stops."""
+"""A rebuild first saves the replica's errant transactions, and stops if it cannot."""
 
 import os
 import subprocess
