@@ -517,3 +517,11 @@ bool session_state_is_lock_wait(const char *state)
 {
     return strncmp(state, "Waiting for ", 12) == 0 && strstr(state, " lock") != NULL;
 }
+
+/* Tried on MySQL 8.0.33: a session that has compressed its transaction goes on saying so for the rest of its commit. */
+bool session_state_is_commit_wait(const char *state)
+{
+    return strncmp(state, "Waiting for semi-sync ACK", 25) == 0 ||
+           strcmp(state, "waiting for handler commit") == 0 ||
+           strcmp(state, "Compressing transaction changes.") == 0;
+}

@@ -153,6 +153,8 @@ enum error_code session_finish_number(struct session *session, enum statement st
 
 /* Whether a STATE of the process list is a wait for a lock. */
 bool session_state_is_lock_wait(const char *state);
+/* Whether it is a commit's wait for its acknowledgement or, on MySQL, that of a commit which may be behind one. */
+bool session_state_is_commit_wait(const char *state);
 /* session_run, of a statement whose own limit on lock waits is a second or more. The reserve watches it and
  * cancels it once it waits for a lock while commits wait, or on a closed server: ERR_TIMEOUT, with its state.
  * An interrupted one is cancelled too. One that is merely slow is left alone (session_reserve.c). */

@@ -340,8 +340,8 @@ static void describe_blocker(struct adapter *adapter, struct session *session, s
     if (row && !(row[0] && row[1] && row[2] && row[3] && row[4] && row[5]))
         row = NULL;
     /* a KILL of one of them would let it go, and those that commit with it */
-    if (waiting &&
-        (!row || strstr(row[4], "semi-sync") || strcmp(row[4], "Commit") == 0 || strtod(row[3], NULL) < 1))
+    if (waiting && (!row || session_state_is_commit_wait(row[4]) || strcmp(row[4], "Commit") == 0 ||
+                    strtod(row[3], NULL) < 1))
         error_set(err, ERR_TIMEOUT,
                   "commits are waiting for a replica's acknowledgement; nothing was changed");
     else if (!row || session_state_is_lock_wait(row[4]))

@@ -55,14 +55,10 @@ static enum error_code kill_session(struct session *session, struct sweep *sweep
 
 /* Tried on MySQL 9.7: who is killed in a commit that waits for its acknowledgement, or behind one that does,
  * stays until that comes or is demanded no more. What demands none could not be done if it were waited for.
- * It does nothing after that commit, and what changes the same rows waits for it. Tried on 8.0.33: a session
- * that has compressed its transaction goes on saying so for the rest of its commit. */
+ * It does nothing after that commit, and what changes the same rows waits for it. */
 static bool only_commits(const char *command, const char *state)
 {
-    return command && strcmp(command, "Killed") == 0 && state &&
-           (strncmp(state, "Waiting for semi-sync ACK", 25) == 0 ||
-            strcmp(state, "waiting for handler commit") == 0 ||
-            strcmp(state, "Compressing transaction changes.") == 0);
+    return command && strcmp(command, "Killed") == 0 && state && session_state_is_commit_wait(state);
 }
 
 /* Tried on MariaDB 10.11: all sessions in SLEEP wait under one mutex. A KILL that finds it taken by one that

@@ -4,7 +4,8 @@ import signal
 
 import pytest
 
-from clients import Writer, wait_for
+from clients import Raw, Writer, wait_for
+from dbworker import Refused
 from sql_server import AGENT_PASSWORD, AGENT_USER
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
@@ -24,6 +25,23 @@ def test_commits_that_wait_are_told(pair):
     writer.join(20)
     assert writer.told == "ok"
     first.wait(lambda o: o["acknowledgement_wait_ms"] == 0, 20)
+
+
+def test_a_close_does_not_blame_a_session_that_commits_behind_one_that_waits(pair):
+    """Its statement is the oldest, but a KILL of it would not help."""
+    first, second = pair
+    first.ask("set_commit_rule", epoch=3, acks=1)
+    second.server.pause()
+    oldest = Writer(first.server, Raw("SLEEP(3.5)")).begun()
+    wait_for(lambda: first.server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep' AND TIME >= 2"))
+    ahead = Writer(first.server, 900).begun()
+    with pytest.raises(Refused) as refused:
+        first.ask("close", timeout_us=3000000)
+    second.server.process.send_signal(signal.SIGCONT)
+    assert "commits are waiting for a replica's acknowledgement" in str(refused.value) and "KILL" not in str(refused.value)
+    for writer in (oldest, ahead):
+        writer.join(20)
+        assert writer.told == "ok"
 
 
 def test_the_agents_own_write_holds_up_no_fence(pair):
