@@ -1,7 +1,8 @@
 /* pace.h - how fast a copy may go. The server only sends what the copy takes, so a pause rests both.
  *
- * It keeps to copy_rate_mb, takes a twentieth of the processors while others use most of them, and nearly stops while
- * commits wait for this node. Each pause is short, because mariadb-backup must keep up with the redo log. */
+ * It keeps to copy_rate_mb, takes a twentieth of the processors while others use most of them or all that it leaves,
+ * and nearly stops while commits wait for this node.
+ * Each pause is short, because mariadb-backup must keep up with the redo log. */
 #ifndef MHA_BACKUP_ARCHIVE_PACE_H
 #define MHA_BACKUP_ARCHIVE_PACE_H
 

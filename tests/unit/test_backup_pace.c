@@ -1,5 +1,6 @@
 /* The pace of a copy, on a host with two processors whose copy costs 4 ms for each MB. */
 #include <CUnit/Basic.h>
+#include <sys/param.h>
 
 #include "backup/archive/pace.h"
 
@@ -7,7 +8,7 @@ static unsigned cost_us;
 static struct pace pace;
 static struct pace_sample sample;
 
-/* MB/s over so many MB, while others use that share of the processors. */
+/* MB/s over so many MB, while others want that share of the processors, and get at most what the copy leaves. */
 static double speed(unsigned mb, double others)
 {
     uint64_t began_us = sample.now_us;
@@ -19,7 +20,7 @@ static double speed(unsigned mb, double others)
         sample.bytes += 1000000;
         sample.own_us += cost_us;
         sample.all_us += 2 * took_us;
-        sample.busy_us += cost_us + (uint64_t)(others * 2 * (double)took_us);
+        sample.busy_us += MIN(cost_us + (uint64_t)(others * 2 * (double)took_us), 2 * took_us);
     }
     return mb * 1e6 / (double)(sample.now_us - began_us);
 }
@@ -34,7 +35,7 @@ static void begin(unsigned rate_mb)
 static void test_the_rate(void)
 {
     begin(0);
-    CU_ASSERT_DOUBLE_EQUAL(speed(2000, 0.5), 250, 1);
+    CU_ASSERT_DOUBLE_EQUAL(speed(2000, 0.35), 250, 1);
     begin(20);
     CU_ASSERT_DOUBLE_EQUAL(speed(2000, 0), 20, 0.1);
     sample.now_us += 60000000; /* the repository stalled */
@@ -49,6 +50,19 @@ static void test_a_busy_host(void)
     CU_ASSERT_DOUBLE_EQUAL(speed(1000, 0.9), 25, 1);
     speed(100, 0.1);
     CU_ASSERT(speed(1000, 0.1) > 240 && pace.yielded_us > 30000000);
+}
+
+/* Its jobs keep both processors busy, beside the server that sends the data. */
+static void test_the_servers_own_part_is_no_load(void)
+{
+    begin(0);
+    for (unsigned i = 0; i < 2000; i++) {
+        sample.now_us += 4000;
+        sample.bytes += 1000000;
+        sample.own_us += 5600;
+        sample.all_us = sample.busy_us += 8000;
+        CU_ASSERT_EQUAL_FATAL(pace_decide(&pace, &sample), 0);
+    }
 }
 
 static void test_a_slow_processor_keeps_to_the_share(void)
@@ -107,6 +121,7 @@ int main(void)
     suite = CU_add_suite("backup: pace", NULL, NULL);
     CU_ADD_TEST(suite, test_the_rate);
     CU_ADD_TEST(suite, test_a_busy_host);
+    CU_ADD_TEST(suite, test_the_servers_own_part_is_no_load);
     CU_ADD_TEST(suite, test_a_slow_processor_keeps_to_the_share);
     CU_ADD_TEST(suite, test_commits_that_wait);
     CU_ADD_TEST(suite, test_a_server_that_copies_by_itself);
