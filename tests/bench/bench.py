@@ -223,7 +223,7 @@ def main():
         probe.print_probes(probes, options.rows)
     if requests:
         gate.print_gate(requests)
-    print("\nBy `sudo make bench ROUNDS=%d` on a machine with %s, in %.0f s." % (options.rounds, machine(), time.monotonic() - begun))
+    print("\nMeasured on a machine with %s, in %.0f s." % (machine(), time.monotonic() - begun))
     return 0 if good and not by_address.problems and not balanced.problems and not under_load.problems else 1
 
 
