@@ -13,8 +13,9 @@
 #define STEP_BYTES 1000000u
 #define WINDOW_US 1000000u
 #define BUSY_SHARE 0.6
-#define FULL_SHARE 0.9     /* of the processors, with the copy's own time */
-#define CROWDED_SHARE 0.35 /* more than a server needs to send the copy */
+#define FULL_SHARE 0.9    /* of the processors, with the copy's own time */
+#define CROWDED_SHARE 0.4 /* the programs that read for the copy seldom take more */
+#define ALONE_US 20000000u
 #define OWN_SHARE 0.05
 #define FREE_US 1000000u          /* of processor time: a small copy is over before anybody would gain */
 #define SHARE_PAUSE_MAX_US 200000 /* so it still gets about 5 MB/s */
@@ -25,24 +26,23 @@
 #define SMALL_BYTES 250000000u /* a server copies that in about a second */
 #define SHARE_RATE_MB 8        /* for each processor */
 
-/* On few processors the copy itself keeps the others below BUSY_SHARE. */
-static bool is_busy(double others_share, double own_share)
-{
-    return others_share > BUSY_SHARE ||
-           (others_share > CROWDED_SHARE && others_share + own_share > FULL_SHARE);
-}
-
+/* On few processors the copy itself keeps the others below BUSY_SHARE, so it also gives way when it crowds them. If they
+ * then rest too, they were the programs that read for it. */
 static void judge_load(struct pace *pace, const struct pace_sample *sample)
 {
     const struct pace_sample *from = &pace->window;
-    double all_us = (double)(sample->all_us - from->all_us), own_us = (double)(sample->own_us - from->own_us),
-           others_us = (double)(sample->busy_us - from->busy_us) - own_us;
+    double all_us = (double)(sample->all_us - from->all_us),
+           busy_us = (double)(sample->busy_us - from->busy_us),
+           others_us = busy_us - (double)(sample->own_us - from->own_us);
+    bool others_work = others_us > CROWDED_SHARE * all_us, crowded;
 
     if (sample->now_us < from->now_us + WINDOW_US)
         return;
-    pace->processors = all_us > 0 && is_busy(others_us / all_us, own_us / all_us)
-                           ? all_us / (double)(sample->now_us - from->now_us)
-                           : 0;
+    if (pace->processors > 0 && !others_work)
+        pace->alone_until_us = sample->now_us + ALONE_US;
+    crowded = others_work && busy_us > FULL_SHARE * all_us && sample->now_us >= pace->alone_until_us;
+    pace->processors =
+        crowded || others_us > BUSY_SHARE * all_us ? all_us / (double)(sample->now_us - from->now_us) : 0;
     pace->window = *sample;
 }
 

@@ -1,8 +1,8 @@
 /* pace.h - how fast a copy may go. The server only sends what the copy takes, so a pause rests both.
  *
  * It keeps to copy_rate_mb, takes a twentieth of the processors while others use most of them or all that it leaves,
- * and nearly stops while commits wait for this node.
- * Each pause is short, because mariadb-backup must keep up with the redo log. */
+ * and nearly stops while commits wait for this node. Each pause is short, because mariadb-backup must keep up with
+ * the redo log. */
 #ifndef MHA_BACKUP_ARCHIVE_PACE_H
 #define MHA_BACKUP_ARCHIVE_PACE_H
 
@@ -24,6 +24,7 @@ struct pace {
     int64_t rate_debt_us, share_debt_us; /* pauses that are owed */
     struct pace_sample window;           /* the host's load is judged since then */
     double processors;                   /* while the host is busy; otherwise 0 */
+    uint64_t alone_until_us;             /* it has found that it crowds nobody */
     uint64_t yielded_us;                 /* pauses for the sake of others */
 };
 

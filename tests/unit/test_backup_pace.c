@@ -52,17 +52,31 @@ static void test_a_busy_host(void)
     CU_ASSERT(speed(1000, 0.1) > 240 && pace.yielded_us > 30000000);
 }
 
-/* Its jobs keep both processors busy, beside the server that sends the data. */
-static void test_the_servers_own_part_is_no_load(void)
+/* MB/s of a copy that fills both processors together with the programs that read for it, which take that share. */
+static double speed_with_readers(unsigned mb, double readers)
+{
+    uint64_t began_us = sample.now_us;
+
+    for (unsigned i = 0; i < mb; i++) {
+        uint64_t took_us = cost_us + pace_decide(&pace, &sample);
+
+        sample.now_us += took_us;
+        sample.bytes += 1000000;
+        sample.own_us += (uint64_t)((1 - readers) * 2 * cost_us);
+        sample.all_us += 2 * took_us;
+        sample.busy_us += 2 * cost_us;
+    }
+    return mb * 1e6 / (double)(sample.now_us - began_us);
+}
+
+static void test_its_own_readers_are_no_load(void)
 {
     begin(0);
-    for (unsigned i = 0; i < 2000; i++) {
-        sample.now_us += 4000;
-        sample.bytes += 1000000;
-        sample.own_us += 5600;
-        sample.all_us = sample.busy_us += 8000;
-        CU_ASSERT_EQUAL_FATAL(pace_decide(&pace, &sample), 0);
-    }
+    CU_ASSERT_DOUBLE_EQUAL(speed_with_readers(20000, 0.3), 250, 1);
+    begin(0);
+    CU_ASSERT(speed_with_readers(20000, 0.5) > 235);
+    speed(6000, 0.9);
+    CU_ASSERT_DOUBLE_EQUAL(speed(1000, 0.9), 25, 1);
 }
 
 static void test_a_slow_processor_keeps_to_the_share(void)
@@ -121,7 +135,7 @@ int main(void)
     suite = CU_add_suite("backup: pace", NULL, NULL);
     CU_ADD_TEST(suite, test_the_rate);
     CU_ADD_TEST(suite, test_a_busy_host);
-    CU_ADD_TEST(suite, test_the_servers_own_part_is_no_load);
+    CU_ADD_TEST(suite, test_its_own_readers_are_no_load);
     CU_ADD_TEST(suite, test_a_slow_processor_keeps_to_the_share);
     CU_ADD_TEST(suite, test_commits_that_wait);
     CU_ADD_TEST(suite, test_a_server_that_copies_by_itself);
