@@ -8,8 +8,9 @@ static unsigned cost_us;
 static struct pace pace;
 static struct pace_sample sample;
 
-/* MB/s over so many MB, while others want that share of the processors, and get at most what the copy leaves. */
-static double speed(unsigned mb, double others)
+/* MB/s over so many MB, each of which takes that processor time of the copy and of the programs that read for it.
+ * Others want that share of the processors, and get at most what is left. */
+static double speed_of(unsigned mb, unsigned own_us, unsigned readers_us, double others)
 {
     uint64_t began_us = sample.now_us;
 
@@ -18,11 +19,16 @@ static double speed(unsigned mb, double others)
 
         sample.now_us += took_us;
         sample.bytes += 1000000;
-        sample.own_us += cost_us;
+        sample.own_us += own_us;
         sample.all_us += 2 * took_us;
-        sample.busy_us += MIN(cost_us + (uint64_t)(others * 2 * (double)took_us), 2 * took_us);
+        sample.busy_us += MIN(own_us + readers_us + (uint64_t)(others * 2 * (double)took_us), 2 * took_us);
     }
     return mb * 1e6 / (double)(sample.now_us - began_us);
+}
+
+static double speed(unsigned mb, double others)
+{
+    return speed_of(mb, cost_us, 0, others);
 }
 
 static void begin(unsigned rate_mb)
@@ -55,18 +61,9 @@ static void test_a_busy_host(void)
 /* MB/s of a copy that fills both processors together with the programs that read for it, which take that share. */
 static double speed_with_readers(unsigned mb, double readers)
 {
-    uint64_t began_us = sample.now_us;
+    unsigned readers_us = (unsigned)(readers * 2 * cost_us);
 
-    for (unsigned i = 0; i < mb; i++) {
-        uint64_t took_us = cost_us + pace_decide(&pace, &sample);
-
-        sample.now_us += took_us;
-        sample.bytes += 1000000;
-        sample.own_us += (uint64_t)((1 - readers) * 2 * cost_us);
-        sample.all_us += 2 * took_us;
-        sample.busy_us += 2 * cost_us;
-    }
-    return mb * 1e6 / (double)(sample.now_us - began_us);
+    return speed_of(mb, 2 * cost_us - readers_us, readers_us, 0);
 }
 
 static void test_its_own_readers_are_no_load(void)
