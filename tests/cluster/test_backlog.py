@@ -177,9 +177,11 @@ def test_the_primary_is_asked_for_its_transactions_only_while_one_is_large(make_
     make_digits(server, 600)
     wait_for("the replica has the tables", lambda: replica.has_table("digits"), 20)
     assert is_left_alone() and asked() == 0
+    # The prediction follows the primary's speed, which these pauses keep below 200,000 rows a second on any machine.
+    sixth = "INSERT INTO shop.narrow SELECT 600 * a.k + b.k FROM shop.digits a, shop.digits b WHERE a.k DIV 100 = %d"
+    paced = [statement for part in range(6) for statement in (sixth % part, "DO SLEEP(0.3)")]
     with replica.hold_table("shop.narrow"):
-        server.query("BEGIN", "INSERT INTO shop.narrow SELECT 600 * a.k + b.k FROM shop.digits a, shop.digits b", "DO SLEEP(0.5)", "COMMIT",
-                     timeout_s=60)
+        server.query("BEGIN", *paced, "COMMIT", timeout_s=60)
         assert asked() > 0
         wait_for("its rows count, for its bytes would take no time", lambda: cluster.status(primary)["takeover_ms"] > 1500, 1.5)
         assert doubt(cluster, primary).startswith(cluster.other(primary).name + " has ")
