@@ -121,3 +121,9 @@ rebuild = {{ receive = "{self.command if receive is None else receive}"; rate_mb
 
 def phases(job):
     return [words["name"] for _, verb, words in job.lines if verb == "phase"]
+
+
+def check_rewound(job):
+    """The first line of a failure says what pg_rewind said, or why it was not tried."""
+    with open(job.log) as log:
+        assert phases(job) == ["saving", "rewinding", "starting"], [line for line in log if "pg_rewind" in line or "full copy" in line][::-1]

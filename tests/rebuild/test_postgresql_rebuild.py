@@ -12,7 +12,7 @@ import time
 import postgresql_server
 import pytest
 from clients import wait_for
-from postgresql_node import PostgresNode, phases
+from postgresql_node import PostgresNode, check_rewound, phases
 from sql_server import AGENT_PASSWORD, BUILD, REPLICATION_PASSWORD, ROOT, SERVER_UID, SINGLE_USER, give
 
 full = pytest.mark.full
@@ -109,7 +109,8 @@ def test_an_old_primary_is_rewound_under_load(forked):
     writer = postgresql_server.Writer(new.server, range(10 ** 6, 10 ** 9))
     job = old.receive(new).done()
     new.run("SELECT pg_terminate_backend(%d, 10000)" % writer.pid)
-    assert phases(job) == ["saving", "rewinding", "starting"] and not lost()
+    check_rewound(job)
+    assert not lost()
     assert job.saved() == {"path": old.set_aside()[0], "transactions": "1"}
     assert "COPY public.orders (v, note) FROM stdin;\n777001\t\\N\n\\.\n" in saved(old)
     assert "postgres.public.orders: 1 inserted, 0 updated, 0 deleted" in saved(old, "README")
@@ -119,6 +120,18 @@ def test_an_old_primary_is_rewound_under_load(forked):
     assert 777001 not in old.server.orders() >= set(writer.told)
     for log in (job.log, os.path.join(old.dir, "rebuild.log")):
         assert REPLICATION_PASSWORD not in open(log).read()
+
+
+@full
+def test_a_line_that_ends_just_as_the_wait_for_it_does_is_heard(forked):
+    """bash then reports a timeout, although it has taken the line's end. Here that always happens."""
+    old, new = forked
+    with open(old.script) as f:
+        first, rest = f.read().split("\n", 1)
+    with open(old.script, "w") as f:
+        f.write(first + '\nread() { builtin read "$@" || return; [[ $* != *0.1* ]] || return 142; }\n' + rest)
+    check_rewound(old.receive(new).done())
+    check_rejoins(old, new)
 
 
 @full

@@ -7,7 +7,7 @@ import re
 import psycopg2
 import pytest
 from clients import wait_for
-from postgresql_node import phases
+from postgresql_node import check_rewound
 from sql_server import ROOT
 from test_postgresql_rebuild import check_rejoins, fail_over, nodes, saved, serve, template  # noqa: F401
 
@@ -54,8 +54,7 @@ def test_the_servers_defaults_do_not_reach_our_sessions(nodes, unusual, donor): 
         source.follow(new)
         source.caught_up(new)
     unusual(*{old, new, source})
-    job = old.receive(source, primary=new).done()
-    assert phases(job) == ["saving", "rewinding", "starting"]
+    check_rewound(old.receive(source, primary=new).done())
     assert "COPY public.orders (v, note) FROM stdin;\n777001\t\\N\n" in saved(old)
     assert 777001 not in old.server.orders()
 
