@@ -7,8 +7,9 @@ from node import diverge
 from sql_server import AGENT_PASSWORD, REPLICATION_PASSWORD
 
 
-def running(node):
-    statements = str(node.server.query("SHOW FULL PROCESSLIST"))
+def running(cursor):
+    cursor.execute("SHOW FULL PROCESSLIST")
+    statements = str(cursor.fetchall())
     assert REPLICATION_PASSWORD not in statements
     return statements
 
@@ -19,11 +20,12 @@ def test_no_password_is_logged(pair):
     diverge(replica)
     for node in pair:
         node.server.log_every_statement()
-    job = replica.receive(primary, rate_mb=1)
-    if replica.kind == "mysql":  # mariadb-backup logs in without a password
-        wait_for(lambda: "CLONE INSTANCE" in running(replica), every_s=0)  # it shows only until the old data is dropped
-        job.copying()
-        running(replica)
+    with replica.server.root() as cursor:  # beforehand: setting offline_mode ends a login that is under way
+        job = replica.receive(primary, rate_mb=1)
+        if replica.kind == "mysql":  # mariadb-backup logs in without a password
+            wait_for(lambda: "CLONE INSTANCE" in running(cursor), every_s=0)  # it shows only until the old data is dropped
+            job.copying()
+            running(cursor)
     job.done()
     assert replica.server.logs_with("CLONE INSTANCE") if replica.kind == "mysql" else primary.server.logs_with("BACKUP STAGE")
     for node in pair:
