@@ -49,7 +49,7 @@ def refusal(db, statement="SELECT 1", address=None):
 
 
 def account(name, secret=None, **access):
-    grants = [{"database": ODD_DATABASE if database == "odd" else database, "access": each} for database, each in access.items()]
+    grants = [{"database": database, "access": each} for database, each in access.items()]
     return {"name": name, "grants": grants, **({"passwordSecretName": secret, "passwordSecretKey": "db.pass"} if secret else {})}
 
 
@@ -78,9 +78,12 @@ def start_with_scripts(space, engine, **spec):
 @pytest.mark.parametrize("engine", [*ENGINES, "galera"])
 def test_declarations_are_applied_and_taken_back(space, engine):
     postgresql = engine == "postgresql"
-    databases = [{"name": "app", **({"extensions": ["pg_trgm"]} if postgresql else {})}, {"name": ODD_DATABASE, "owner": ODD}]
+    # The primary that dies may need a rebuild, which MySQL refuses at a backtick: see mha4rdb-rebuild(8).
+    odd = ODD_DATABASE.replace("`", "") if engine == "mysql" else ODD_DATABASE
+    databases = [{"name": "app", **({"extensions": ["pg_trgm"]} if postgresql else {})}, {"name": odd, "owner": ODD}]
     db = start_with_scripts(space, engine, databases=databases,
-                            accounts=[account("etl", "vault", app="write"), account(ODD), account("reader", app="read", odd="read", typo="read")])
+                            accounts=[account("etl", "vault", app="write"), account(ODD),
+                                      account("reader", app="read", typo="read", **{odd: "read"})])
     db.write()
 
     # Two declarations are bad, and the others work.
@@ -94,14 +97,14 @@ def test_declarations_are_applied_and_taken_back(space, engine):
     reader, owner = login(db, **space.secret("shop-account-reader")), login(db, **space.secret("shop-account-o-b--r"))
     owner.sql("CREATE TABLE later (k INT PRIMARY KEY)")
     owner.sql("INSERT INTO later VALUES (7)")
-    assert login(reader, database=ODD_DATABASE).sql("SELECT k FROM later") == [(7,)] and reader.keys()
+    assert login(reader, database=odd).sql("SELECT k FROM later") == [(7,)] and reader.keys()
     assert "denied" in refusal(reader, "DELETE FROM writes") and "denied" in refusal(reader, "CREATE TABLE mine (k INT)")
     assert "denied" in refusal(login(owner, database="app"), "SELECT * FROM writes")
     if engine == "mariadb":
         db.wait_condition("Stalled", "True", "vault", 60)
 
     vault = space.create("secrets", {"metadata": {"name": "vault"}, "stringData": {"db.pass": PASSWORDS[0]}})
-    accounts = [account("etl", "vault", app="write"), account(ODD), account("reader", app="read", odd="read")]
+    accounts = [account("etl", "vault", app="write"), account(ODD), account("reader", app="read", **{odd: "read"})]
     db.change(accounts=accounts)
     db.wait_condition("UpToDate", timeout_s=60)
     etl = login(db, username="etl", password=PASSWORDS[0])
@@ -134,9 +137,9 @@ def test_declarations_are_applied_and_taken_back(space, engine):
     db.change(databases=None, accounts=None)
     db.wait_condition("UpToDate", timeout_s=60)
     assert refusal(etl) and refusal(reader)
-    db.change(accounts=[account("app", odd="read"), account("etl", "vault", app="all")], databases=[{"name": "d11", "owner": "app"}])
+    db.change(accounts=[account("app", **{odd: "read"}), account("etl", "vault", app="all")], databases=[{"name": "d11", "owner": "app"}])
     db.wait_condition("UpToDate", timeout_s=60)
-    assert login(db, database=ODD_DATABASE).sql("SELECT k FROM later") == [(7,)]
+    assert login(db, database=odd).sql("SELECT k FROM later") == [(7,)]
 
     # An owner can use what others have created, before or since.
     login(db, database="d11").sql("INSERT INTO mine VALUES (1)")
