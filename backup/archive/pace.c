@@ -15,6 +15,7 @@
 #define BUSY_SHARE 0.6
 #define FULL_SHARE 0.9    /* of the processors, with the copy's own time */
 #define CROWDED_SHARE 0.4 /* the programs that read for the copy seldom take more */
+#define TRIAL_US 3000000u /* by then those programs have come to rest */
 #define ALONE_US 20000000u
 #define OWN_SHARE 0.05
 #define FREE_US 1000000u          /* of processor time: a small copy is over before anybody would gain */
@@ -27,7 +28,7 @@
 #define SHARE_RATE_MB 8        /* for each processor */
 
 /* On few processors the copy itself keeps the others below BUSY_SHARE, so it also gives way when it crowds them. If they
- * then rest too, they were the programs that read for it. */
+ * rest soon after, they were the programs that read for it. */
 static void judge_load(struct pace *pace, const struct pace_sample *sample)
 {
     const struct pace_sample *from = &pace->window;
@@ -38,7 +39,9 @@ static void judge_load(struct pace *pace, const struct pace_sample *sample)
 
     if (sample->now_us < from->now_us + WINDOW_US)
         return;
-    if (pace->processors > 0 && !others_work)
+    if (pace->processors <= 0)
+        pace->full_speed_us = sample->now_us;
+    else if (!others_work && sample->now_us < pace->full_speed_us + TRIAL_US)
         pace->alone_until_us = sample->now_us + ALONE_US;
     crowded = others_work && busy_us > FULL_SHARE * all_us && sample->now_us >= pace->alone_until_us;
     pace->processors =

@@ -24,6 +24,7 @@ struct pace {
     int64_t rate_debt_us, share_debt_us; /* pauses that are owed */
     struct pace_sample window;           /* the host's load is judged since then */
     double processors;                   /* while the host is busy; otherwise 0 */
+    uint64_t full_speed_us;              /* the end of the last window in which it did not give way */
     uint64_t alone_until_us;             /* it has found that it crowds nobody */
     uint64_t yielded_us;                 /* pauses for the sake of others */
 };

@@ -76,6 +76,31 @@ static void test_its_own_readers_are_no_load(void)
     CU_ASSERT_DOUBLE_EQUAL(speed(1000, 0.9), 25, 1);
 }
 
+/* MB/s over so many seconds. */
+static double speed_during(unsigned seconds, double others)
+{
+    struct pace_sample began = sample;
+
+    while (sample.now_us < began.now_us + seconds * 1000000)
+        speed(1, others);
+    return (double)(sample.bytes - began.bytes) / (double)(sample.now_us - began.now_us);
+}
+
+static void test_a_load_that_has_paused_is_still_one(void)
+{
+    begin(0);
+    speed_during(10, 0.9);
+    speed_during(2, 0);
+    speed_during(3, 0.9);
+    CU_ASSERT_DOUBLE_EQUAL(speed_during(10, 0.9), 25, 1);
+}
+
+static void test_a_load_that_just_fits_has_every_other_second(void)
+{
+    begin(0);
+    CU_ASSERT_DOUBLE_EQUAL(speed_during(60, 0.5), (250 + 25) / 2., 5);
+}
+
 static void test_a_slow_processor_keeps_to_the_share(void)
 {
     begin(0);
@@ -133,6 +158,8 @@ int main(void)
     CU_ADD_TEST(suite, test_the_rate);
     CU_ADD_TEST(suite, test_a_busy_host);
     CU_ADD_TEST(suite, test_its_own_readers_are_no_load);
+    CU_ADD_TEST(suite, test_a_load_that_has_paused_is_still_one);
+    CU_ADD_TEST(suite, test_a_load_that_just_fits_has_every_other_second);
     CU_ADD_TEST(suite, test_a_slow_processor_keeps_to_the_share);
     CU_ADD_TEST(suite, test_commits_that_wait);
     CU_ADD_TEST(suite, test_a_server_that_copies_by_itself);
