@@ -269,6 +269,8 @@ def test_galera_pair_keeps_several_writers_and_its_garbd(hosts):
 
     arb.shell("systemctl disable --now garb")
     wait_component(servers, 2)
+    # The agent learns of it with its next probe.
+    wait_for("the status misses garbd's vote", lambda: db1.try_("mhactl", "status", "--redundant").returncode, 10, 0.05)
     assert "mha4rdb-garbd@shop" in join(db1, arb)
     assert wsrep(db1, "cluster_size") == "3"
 
