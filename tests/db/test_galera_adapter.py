@@ -359,12 +359,12 @@ def test_what_is_reported_survives_a_power_cut(make_node, make_worker, make_disk
     disk.die()
     subprocess.run(["umount", disk.path], check=True)
     subprocess.run(["mount", "-o", "loop", disk.image, disk.path], check=True)
-    log = subprocess.run(as_server_user() + node.program() + [f"--datadir={node.data}", f"--log-bin={node.data}/bin", f"--socket={node.socket}",
-                                                              f"--tmpdir={node.tmp}", "--skip-networking", *node.OPTIONS, *options,
-                                                              "--wsrep-recover"],
-                         capture_output=True, text=True, check=True).stderr
+    paths = [f"--datadir={node.data}", f"--log-bin={node.data}/bin", f"--socket={node.socket}", f"--tmpdir={node.tmp}"]
+    recovery = subprocess.run([*as_server_user(), *node.program(), *paths, "--skip-networking", *node.OPTIONS, *options, "--wsrep-recover"],
+                              capture_output=True, text=True)
+    assert recovery.returncode == 0, recovery.stderr
     assert not galera["lazy_commits"]
-    assert re.search(r"Recovered position: ([\w:-]+)", log)[1] == f"{galera['uuid']}:{galera['seqno']}"
+    assert re.search(r"Recovered position: ([\w:-]+)", recovery.stderr)[1] == f"{galera['uuid']}:{galera['seqno']}"
 
 
 @full
