@@ -92,6 +92,13 @@ class Disk:
             os.close(fd)
         assert os.system(f"touch {self.path}/x 2> /dev/null") != 0
 
+    def power_on(self):
+        """After die(). From a copy: a mount namespace that another test has made meanwhile keeps the dead file system, which mount would reuse."""
+        subprocess.run(["umount", self.path], check=True)
+        subprocess.run(["cp", self.image, self.image + ".new"], check=True)
+        os.replace(self.image + ".new", self.image)
+        subprocess.run(["mount", "-o", "loop", self.image, self.path], check=True)
+
     def remove(self):
         self._stop_filling()
         self.thaw()

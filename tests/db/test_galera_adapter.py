@@ -357,8 +357,7 @@ def test_what_is_reported_survives_a_power_cut(make_node, make_worker, make_disk
     node.kill()
     worker.end()
     disk.die()
-    subprocess.run(["umount", disk.path], check=True)
-    subprocess.run(["mount", "-o", "loop", disk.image, disk.path], check=True)
+    disk.power_on()
     paths = [f"--datadir={node.data}", f"--log-bin={node.data}/bin", f"--socket={node.socket}", f"--tmpdir={node.tmp}"]
     recovery = subprocess.run([*as_server_user(), *node.program(), *paths, "--skip-networking", *node.OPTIONS, *options, "--wsrep-recover"],
                               capture_output=True, text=True)
