@@ -48,7 +48,7 @@ def test_failover_rebuild_and_switchover(make_cluster, kind, network):
     wait_for("it is rebuilt", lambda: set_aside(replica), 120, 0.5)
     cluster.wait_in_sync(120)
     if kind == "postgresql":  # a whole copy would hide that pg_rewind could not log in
-        assert "rewinding" in replica.host.log("agent") and "pg_rewind: error" not in replica.host.log("agent")
+        assert "rewinding" in replica.host.log("agent") and "pg_rewind did not succeed" not in replica.host.log("agent")
     written = set(rows.written(cluster.primary().server))
     # With a backlog, the old primary would be back first.
     wait_for("it has applied what it missed", lambda: written <= set(rows.written(replica.server)), 60, 0.2)

@@ -44,6 +44,7 @@ def nodes(template):
 def serve(primary, *standbys, statements=()):
     primary.start()
     primary.promote(2)
+    primary.run("CHECKPOINT")  # version 15 cannot rewind a server that has finished none since its promotion
     primary.run("CREATE TABLE orders (v bigint PRIMARY KEY, note text)", "INSERT INTO orders SELECT generate_series(1, 20)",
                 "GRANT ALL ON orders TO app", *statements)
     for standby in standbys:

@@ -492,6 +492,7 @@ max_connections = 400
         """A standby cannot write: it is promoted first, and clients go on waiting for the closed rule."""
         if self.standby():
             self.promote_by_hand()
+            self.query("CHECKPOINT", timeout_s=30)  # else it is a matter of timing whether version 15 can rewind it
         self.query("SET synchronous_commit = local", statement)
 
     def make_errant(self, name):
