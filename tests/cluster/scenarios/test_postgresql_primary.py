@@ -318,7 +318,7 @@ def test_target_stops_receiving(cluster):
     with contextlib.suppress(ProcessLookupError):
         os.kill(receiver, signal.SIGCONT)
     cluster.wait_in_sync(60)
-    assert in_sync(cluster, target)
+    wait_for("the target is in the sync set", lambda: in_sync(cluster, target))  # its removal may have been under way
     assert cluster.judge() == []
 
 
