@@ -57,6 +57,8 @@ struct clone {
     struct query sql;
     struct query monitor; /* asks how far it is; mysql NULL: not connected */
     const char *phase;    /* last reported to the agent */
+    bool donor_asked;     /* receive->donor owes an answer, so nothing else may be sent on it */
+    bool donor_answered;  /* since the look before */
     char statement[2048];
     int ended_fd;
     enum error_code code;
@@ -186,7 +188,8 @@ static enum error_code ask_progress(struct receive *receive, struct clone *clone
 }
 
 /* Two stages go from file to file and move no bytes: with terabytes the first takes half an hour. That the
- * server says it is at one is all that can be seen, and counts as progress. */
+ * server says it is at one is all that can be seen, and counts as progress. But it says DROP DATA until the
+ * first file comes, so that counts only while the donor answers. */
 static const char *phase_of(const char *stage)
 {
     if (strcmp(stage, "DROP DATA") == 0)
@@ -224,21 +227,39 @@ static void poll_progress(struct receive *receive, struct clone *clone)
         total = total && total < done ? done : total; /* they come with some words around them */
     }
     rebuild_run_progress(receive->run, done, total);
-    if (!row || strcmp(clone->phase, "copying") != 0)
+    if (strcmp(clone->phase, "syncing") == 0 ||
+        (clone->donor_answered && (!row || strcmp(clone->phase, "dropping") == 0)))
         rebuild_run_lives(receive->run); /* nothing more is to be seen */
     mysql_free_result(result);
 }
 
+/* Takes the answer if it has come, and asks again; never waits for it. False: the session has ended. */
+static bool ping_donor(struct query *donor, struct clone *clone)
+{
+    static const char question[] = "DO 0";
+    struct pollfd fd = {.fd = query_socket(donor), .events = POLLIN};
+
+    clone->donor_answered = false;
+    if (clone->donor_asked) {
+        if (poll(&fd, 1, 0) <= 0)
+            return true;
+        clone->donor_asked = false;
+        if (mysql_read_query_result(donor->mysql))
+            return false;
+        clone->donor_answered = true;
+    }
+    clone->donor_asked = mysql_send_query(donor->mysql, question, sizeof question - 1) == 0;
+    return clone->donor_asked;
+}
+
 /* The session that was opened at the beginning has ended, and no other can be had for a while. */
-static bool donor_is_gone(struct receive *receive, uint64_t *since_us)
+static bool donor_is_gone(struct receive *receive, struct clone *clone, uint64_t *since_us)
 {
     struct query *donor = receive->donor;
-    struct pollfd fd = {.events = POLLIN};
     struct error ignored;
 
     if (donor->mysql) {
-        fd.fd = query_socket(donor);
-        if (poll(&fd, 1, 0) == 0)
+        if (ping_donor(donor, clone))
             return false;
         query_close(donor);
         *since_us = clock_now_us();
@@ -264,7 +285,7 @@ static enum error_code watch_clone(struct receive *receive, struct clone *clone,
         if (code != ERR_OK || ended)
             continue;
         poll_progress(receive, clone);
-        if (donor_is_gone(receive, &gone_since_us))
+        if (donor_is_gone(receive, clone, &gone_since_us))
             code = error_set(err, ERR_IO, "the donor's database is no longer reachable");
     }
     if (code == ERR_OK)
@@ -322,6 +343,7 @@ static enum error_code clone_donor(struct receive *receive, struct clone *clone,
                                  : "");
     }
     explicit_bzero(clone->statement, sizeof clone->statement);
+    query_close(receive->donor);
     query_close(&clone->monitor);
     query_close(&clone->sql);
     io_close(&clone->ended_fd);

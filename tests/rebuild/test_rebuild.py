@@ -112,6 +112,21 @@ def test_a_server_that_hangs_while_it_drops(pair):
     assert "rebuild.timeout_s" in job.failed(60)
 
 
+@pytest.mark.full
+@pytest.mark.kinds("mysql")
+def test_a_donor_that_hangs_while_the_server_drops(pair):
+    """The server says that it drops its data until the first file comes."""
+    primary, replica = pair
+    start_on_a_slow_disk(replica, "unlink", 2)
+    job = replica.receive(primary, timeout_s=10)
+    job.wait("phase", name="dropping")
+    os.kill(primary.server.process.pid, signal.SIGSTOP)
+    try:
+        assert "rebuild.timeout_s" in job.failed(60)
+    finally:
+        os.kill(primary.server.process.pid, signal.SIGCONT)
+
+
 def test_a_server_that_is_long_to_start(pair):
     """With a large copy it has much to recover: longer than its start command may take."""
     primary, replica = pair
