@@ -159,15 +159,19 @@ bool query_is_connected(const struct query *sql)
     return sql->mysql != NULL;
 }
 
-static enum error_code query_error(struct query *sql, struct error *err)
+bool query_is_lost(const struct query *sql)
 {
     unsigned number = mysql_errno(sql->mysql);
-    bool lost = number == 0 || (number >= CR_MIN_ERROR && number <= CR_MAX_ERROR) || number >= 5000 ||
-                number == ER_SERVER_SHUTDOWN || number == CONNECTION_KILLED;
 
-    sql->last_errno = number;
-    return error_set(err, lost ? ERR_IO : ERR_REFUSED, "%s: %s (%u)", sql->who, CONNECTION_ERROR(sql->mysql),
-                     number);
+    return number == 0 || (number >= CR_MIN_ERROR && number <= CR_MAX_ERROR) || number >= 5000 ||
+           number == ER_SERVER_SHUTDOWN || number == CONNECTION_KILLED;
+}
+
+static enum error_code query_error(struct query *sql, struct error *err)
+{
+    sql->last_errno = mysql_errno(sql->mysql);
+    return error_set(err, query_is_lost(sql) ? ERR_IO : ERR_REFUSED, "%s: %s (%u)", sql->who,
+                     CONNECTION_ERROR(sql->mysql), sql->last_errno);
 }
 
 static enum error_code send_query(struct query *sql, bool stream, MYSQL_RES **out, struct error *err,

@@ -41,6 +41,8 @@ void query_other_user(const struct db_settings *settings, char *out, size_t size
 /* The descriptor of its connection. */
 int query_socket(const struct query *sql);
 void query_close(struct query *sql);
+/* After a statement has failed: the session has ended, rather than the server refused it. */
+bool query_is_lost(const struct query *sql);
 
 /* A printf format; %s only for what query_quote made or what is known to be harmless. ERR_IO: the connection
  * is lost; ERR_REFUSED: the server's error, with its text. */

@@ -46,6 +46,7 @@
 #endif
 
 #define POLL_US 500000u
+#define PING_US 3000000u /* well below the least rebuild.timeout_s */
 #define PROGRESS_READ_S 30u
 #define DONOR_GONE_US 10000000u
 
@@ -57,8 +58,9 @@ struct clone {
     struct query sql;
     struct query monitor; /* asks how far it is; mysql NULL: not connected */
     const char *phase;    /* last reported to the agent */
+    bool blind;           /* no progress can be seen, so the donor's answers stand for it */
     bool donor_asked;     /* receive->donor owes an answer, so nothing else may be sent on it */
-    bool donor_answered;  /* since the look before */
+    uint64_t next_ping_us;
     char statement[2048];
     int ended_fd;
     enum error_code code;
@@ -214,6 +216,7 @@ static void poll_progress(struct receive *receive, struct clone *clone)
     struct error err;
     uint64_t done, total;
 
+    clone->blind = false;
     if (ask_progress(receive, clone, &result, &err) != ERR_OK) {
         log_debug("no response about the copy: %s", err.text);
         return;
@@ -227,27 +230,31 @@ static void poll_progress(struct receive *receive, struct clone *clone)
         total = total && total < done ? done : total; /* they come with some words around them */
     }
     rebuild_run_progress(receive->run, done, total);
-    if (strcmp(clone->phase, "syncing") == 0 ||
-        (clone->donor_answered && (!row || strcmp(clone->phase, "dropping") == 0)))
+    clone->blind = !row || strcmp(clone->phase, "dropping") == 0;
+    if (strcmp(clone->phase, "syncing") == 0)
         rebuild_run_lives(receive->run); /* nothing more is to be seen */
     mysql_free_result(result);
 }
 
 /* Takes the answer if it has come, and asks again; never waits for it. False: the session has ended. */
-static bool ping_donor(struct query *donor, struct clone *clone)
+static bool ping_donor(struct receive *receive, struct clone *clone)
 {
     static const char question[] = "DO 0";
+    struct query *donor = receive->donor;
     struct pollfd fd = {.fd = query_socket(donor), .events = POLLIN};
 
-    clone->donor_answered = false;
-    if (clone->donor_asked) {
-        if (poll(&fd, 1, 0) <= 0)
-            return true;
+    if (poll(&fd, 1, 0) > 0) {
+        bool asked = clone->donor_asked;
+
         clone->donor_asked = false;
-        if (mysql_read_query_result(donor->mysql))
+        if (!asked || (mysql_read_query_result(donor->mysql) && query_is_lost(donor)))
             return false;
-        clone->donor_answered = true;
+        if (clone->blind)
+            rebuild_run_lives(receive->run);
     }
+    if (!clone->blind || clone->donor_asked || clock_now_us() < clone->next_ping_us)
+        return true;
+    clone->next_ping_us = clock_now_us() + PING_US;
     clone->donor_asked = mysql_send_query(donor->mysql, question, sizeof question - 1) == 0;
     return clone->donor_asked;
 }
@@ -259,7 +266,7 @@ static bool donor_is_gone(struct receive *receive, struct clone *clone, uint64_t
     struct error ignored;
 
     if (donor->mysql) {
-        if (ping_donor(donor, clone))
+        if (ping_donor(receive, clone))
             return false;
         query_close(donor);
         *since_us = clock_now_us();
