@@ -103,7 +103,8 @@ def test_a_standby_that_pauses_in_its_own_wal_is_stopped(pair):  # noqa: F811
     second.server.options += ["-c", "recovery_target_name=restored"]
     with second.asleep():
         second.server.start()
-    assert second.server.process.wait(20) == 0
+    second.server.process.wait(20)  # its last moment, after it has closed its socket, may be cut short
+    assert "shut down in recovery" in subprocess.check_output([program("pg_controldata"), second.server.data], text=True, env={"LC_ALL": "C"})
 
 
 # ---- a reload that does nothing ----
