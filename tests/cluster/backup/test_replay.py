@@ -15,6 +15,7 @@ import pytest
 import series
 from bed import mariadb, settings
 from bed.backup import Backups
+from bed.faults import halted
 from bed.host import REPOSITORY
 from cures import look
 from upgrade.releases import RELEASES, packages
@@ -301,14 +302,17 @@ def test_a_time_is_before_every_transaction_that_was_open(make_cluster, kind):
             holder.cursor().execute(statement)
         deleting = threading.Thread(target=site.sql, args=["DELETE FROM shop.item"])
         deleting.start()
-        time.sleep(4)  # well beyond the second in which it began
-        target = "%s.%06dZ" % (time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(now := time.time())), now % 1 * 1e6)
-    deleting.join()
+        time.sleep(3.7)  # well beyond the second in which it began
+        with halted(site.server.host, "mha4rdb-dbworker"):  # on PostgreSQL its probes are commits too
+            time.sleep(0.3)
+            target = "%s.%06dZ" % (time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(now := time.time())), now % 1 * 1e6)
+            holder.cursor().execute("ROLLBACK")
+            deleting.join()
     time.sleep(3)
     site.sql("DROP TABLE shop.item")
     site.wait_archived()
     assert site.items(target) == [1, 2]
-    assert re.search("The first one not restored is .*(deletes from shop.item|2 deleted)", site.printed)
+    assert re.search("The first one not restored is .*(deletes from shop.item|2 deleted)", site.printed), site.printed
     shown = re.findall(r"(?m)^(\S+Z) +before:", site.mhactl("backup", "find", "--since", "1h").stdout)[-1]
     assert site.items(shown) == []
     if kind != "postgresql":
