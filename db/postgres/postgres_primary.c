@@ -90,9 +90,12 @@ static enum error_code stop_if_short_of_fork(struct adapter *adapter, struct ada
     if (timeline_begin(&probe->history) <= probe->received || tried)
         return ERR_OK;
     TRY(skip_timelines(adapter, adapter->known[CONN_OPS].highest + 2, err));
-    TRY(pg_stop(&adapter->conns[CONN_OPS], &call->ending, err));
-    adapter->stopped_short_at = probe->received;
+    /* First, as the stop itself may get the order cancelled. */
     adapter->stopped_short_of = probe->history.timeline;
+    if (pg_stop(&adapter->conns[CONN_OPS], &call->ending, err) != ERR_OK)
+        return error_prefix(err, "stopping the server to make it forget timeline %" PRIu32,
+                            probe->history.timeline);
+    adapter->stopped_short_at = probe->received;
     return error_set(err, ERR_BUSY,
                      "the server was stopped: it must start again to forget timeline %" PRIu32
                      ", which it has not reached",
