@@ -11,6 +11,7 @@ import collections
 import contextlib
 import fcntl
 import hashlib
+import itertools
 import json
 import os
 import pathlib
@@ -116,8 +117,9 @@ def collect():
 
 def add_counters(raw):
     files = collected()
-    for compiled, current in zip(objects(), (True, False)):
-        for name, (lines, functions) in counted(compiled, raw).items():
+    for (compiled, current), variant in itertools.product(zip(objects(), (True, False)), ("san", "release", "guard")):
+        # The variants compile some functions differently, and llvm-cov would look at the first form alone.
+        for name, (lines, functions) in counted([each for each in compiled if each.is_relative_to(BUILD / variant)], raw).items():
             if any(functions.values()):
                 kept = files.setdefault(name, {"functions": [], "lines": {}})
                 kept["functions"] = sorted({*kept["functions"], *filter(functions.get, functions)})

@@ -24,6 +24,11 @@ build/san/%%/main: build/san/%%/main.o
 \t$(CC) $< -o $@
 test: programs
 \tumask 077 && build/san/one/main
+build/san/three/main.o: ALL_CFLAGS += -DCHECKED
+image: three/main.c build/san/three/main
+\tmkdir -p build/release/three && $(CC) $(ALL_CFLAGS) -MMD -c $< -o build/release/three/main.o && $(CC) build/release/three/main.o -o build/packaged
+\tcp build/packaged build/patched && patchelf --set-interpreter /usr$$(patchelf --print-interpreter build/packaged) build/patched
+\tbuild/san/three/main varies && build/packaged && build/patched in image
 """ % sys.executable
 ONE = """#include <signal.h>
 #include <unistd.h>
@@ -53,11 +58,31 @@ int main(int argc, char **argv)
 }
 """
 TWO = '#include "one/shared.h"\nstatic void same_name(void) {}\nint main(void) { same_name(); in_both(); }\n'
+THREE = """static void never(void) {}
+static void varies(int count)
+{
+#ifdef CHECKED
+    while (count > 9 && count < 99)
+#else
+    if (count > 9)
+#endif
+        never();
+}
+static void in_image(void) {}
+char room[1 << 20];
+int main(int argc, char **argv)
+{
+    if (argc == 2)
+        varies(argc);
+    if (argc == 3)
+        in_image();
+}
+"""
 
 
 @pytest.fixture
 def make(tmp_path):
-    files = {"Makefile": MAKEFILE, "one/main.c": ONE, "two/main.c": TWO,
+    files = {"Makefile": MAKEFILE, "one/main.c": ONE, "two/main.c": TWO, "three/main.c": THREE,
              "one/shared.h": "static inline void in_both(void) {}\nstatic inline void in_neither(void) {}\n",
              **{name: (covered.ROOT / name).read_text() for name in ("tests/covered.py", "tests/coverage.mk")}}
     for name, text in files.items():
@@ -86,3 +111,9 @@ def test_what_has_run_is_collected_and_outlives_a_change(make, tmp_path):
     changed = make("coverage")
     assert told(changed) == (unreached, 1) and "changed since a run: 1." in changed.stdout
     assert told(make("coverage", "OF=test")) == (unreached, lines)
+
+
+def test_every_form_of_a_program_counts(make):
+    """The variants compile a function differently, and the image has its programs patched."""
+    found, _lines = told(make("coverage", "OF=image"))
+    assert found.get("three/main.c") == "never"
