@@ -190,6 +190,8 @@ def test_an_import_makes_a_gap_until_the_next_copy(make_cluster, kind):
         site.wait_fault("backup-copy")  # one was started
     site.mhactl("backup", "now")
     site.wait_well()
+    copied = int(site.now())
+    site.wait("the second in which the copy ended is over", lambda: site.now() > copied + 1)  # or only `latest` can be restored from it
     site.sql("INSERT INTO shop.imported VALUES (4)")
     site.wait_archived()
     with site.result("latest") as server:
