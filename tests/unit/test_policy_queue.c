@@ -137,6 +137,21 @@ static void test_the_primary_stays_in_its_site(void)
     CU_ASSERT_EQUAL(queue_best_other(&w.input)->id, B);
 }
 
+/* An agent without a database refuses these before it forwards them, but the leader does not rely on that. */
+static void test_no_primary_is_chosen_by_hand(void)
+{
+    struct cluster_command command;
+    char forced[128] = "", first[128] = "", loss[128] = "";
+
+    queue_is_well(2);
+    CU_ASSERT_FALSE(queue_mode.request_failover(&w.input, B, true, &command, forced, sizeof forced));
+    CU_ASSERT_FALSE(queue_mode.request_init(&w.input, B, true, &command, first, sizeof first));
+    queue_mode.explain_force(&w.input, B, loss, sizeof loss);
+    CU_ASSERT_STRING_EQUAL(forced, "this cluster has no database, only the job queue");
+    CU_ASSERT_STRING_EQUAL(first, forced);
+    CU_ASSERT_STRING_EQUAL(loss, forced);
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -144,7 +159,8 @@ int main(void)
         {"members that the queue lacks", test_members_that_the_queue_lacks},
         {"the primary stays while its queue serves", test_the_primary_stays_while_its_queue_serves},
         {"the primary stays in its site", test_the_primary_stays_in_its_site},
-        {"only a host that serves takes over", test_only_a_host_that_serves_takes_over}};
+        {"only a host that serves takes over", test_only_a_host_that_serves_takes_over},
+        {"no primary is chosen by hand", test_no_primary_is_chosen_by_hand}};
 
     return run_policy_tests("queue policy", tests, sizeof tests / sizeof tests[0]);
 }

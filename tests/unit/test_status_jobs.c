@@ -221,6 +221,44 @@ static void test_full_disk_is_no_schedule(void)
     findings_free(&list);
 }
 
+static bool status_says(const char *words)
+{
+    struct ctl ctl = {0};
+    char *text;
+    size_t size;
+    bool found;
+
+    ctl.out = open_memstream(&text, &size);
+    status_print(&ctl, &it.status);
+    fclose(ctl.out);
+    found = strstr(text, words) != NULL;
+    free(text);
+    return found;
+}
+
+static void test_a_member_that_is_away_is_named_once(void)
+{
+    Mha__JobsMember member = MHA__JOBS_MEMBER__INIT, *members = &member;
+    Mha__Finding promise = MHA__FINDING__INIT, *findings = &promise;
+
+    serve();
+    member.name = promise.node = s("db2");
+    jobs.members = &members;
+    jobs.n_members = 1;
+    add_fault("jobs-member", "db2", "as the others see it");
+    CU_ASSERT(status_says("as the others see it"));
+
+    promise.name = s("cannot-run-jobs");
+    promise.problem = s("as it sees itself");
+    promise.remedy = s("systemctl start mha4rdb-jobs");
+    it.node[1].findings = &findings;
+    it.node[1].n_findings = 1;
+    CU_ASSERT(status_says("as it sees itself") && !status_says("as the others see it"));
+
+    member.connected = true; /* so the fault is another one */
+    CU_ASSERT(status_says("as it sees itself") && status_says("as the others see it"));
+}
+
 static void add(CU_pSuite suite)
 {
     CU_ADD_TEST(suite, test_shown);
@@ -228,6 +266,7 @@ static void add(CU_pSuite suite)
     CU_ADD_TEST(suite, test_all_schedules_fail);
     CU_ADD_TEST(suite, test_shared_findings_appear_once);
     CU_ADD_TEST(suite, test_full_disk_is_no_schedule);
+    CU_ADD_TEST(suite, test_a_member_that_is_away_is_named_once);
 }
 
 int main(void)
