@@ -187,6 +187,12 @@ def users_of_a_database_host(cluster):
     assert ask("remote-run/remote.sock", "status", group=OPERATORS).returncode == 3
     assert ask("agent-run/agent.sock", "status", group=OPERATORS).returncode == 3
 
+    # What only agents ask of each other is refused even to root.
+    with socket.socket(socket.AF_UNIX) as root:
+        root.connect(os.path.join(host.dir, "agent-run/agent.sock"))
+        root.sendall(b"\0\0\0\7\x5a\5\x0a\3db2")  # a ControlRequest: field 11, be the donor of db2
+        assert b"only an agent may ask for a copy; use mhactl rebuild" in root.recv(4096)
+
     # Refusals that anybody may cause without an end do not fill the journal.
     with socket.socket(socket.AF_UNIX) as anybody:
         anybody.connect(os.path.join(host.dir, "agent-run/observe.sock"))

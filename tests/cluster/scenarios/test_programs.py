@@ -1,6 +1,7 @@
 """mha4rdb's own programs die, stand still, starve or fail at their task: powers end by themselves, and what is not needed moves nothing."""
 
 import os
+import re
 import signal
 import socket
 import threading
@@ -114,6 +115,19 @@ def test_07_dbworker_killed(cluster):
     wait_for("the agent has another one", lambda: [p for p in old.host.processes("mha4rdb-dbworker") if p != worker], 20)
     cluster.wait_acknowledged(wire.now_ns(), 20)
     assert gap_ms(cluster, event) < 3 * ELECTION_MS
+    cluster.wait_in_sync(60)
+    assert cluster.judge() == []
+
+
+@scenario(7, SEVEN)
+def test_07_dbworker_stopped(cluster):
+    """The agent kills it and starts another one; nothing is lost."""
+    old = cluster.begin()
+    worker, = old.host.processes("mha4rdb-dbworker")
+    os.kill(worker, signal.SIGSTOP)
+    wait_for("another one has its place", lambda: (now := old.host.processes("mha4rdb-dbworker")) and worker not in now, 60)
+    assert len(re.findall(r"dbworker \d+ did not respond for \d+ ms: killed", old.host.log("agent"))) == 1
+    cluster.wait_acknowledged(wire.now_ns(), 20)
     cluster.wait_in_sync(60)
     assert cluster.judge() == []
 
