@@ -150,6 +150,23 @@ def test_the_queue_serves_while_a_snapshot_hangs_and_after_it_fails(run):
     queue.stop()
 
 
+@pytest.mark.full
+def test_a_member_whose_store_fails_ends_so_that_it_is_restarted(run):
+    queue = Queue.on_new_hosts(run)
+    host = queue.hosts[0]
+    host.start(SERVICE)
+    wait_for("it has opened its store", lambda: "node db1" in host.log(SERVICE))
+    obstacle = os.path.join(host.dir, SERVICE, "snapshot.new")
+    os.mkdir(obstacle)
+    for other in queue.hosts[1:]:
+        other.start(SERVICE)
+    wait_for("it ends", lambda: not host.running(SERVICE))
+    assert host.status(SERVICE) == "exited 1" and "snapshot.new: cannot be created" in host.log(SERVICE), queue.logs()
+    os.rmdir(obstacle)
+    assert queue.start(host).client(host).put(b"a") == 1
+    queue.stop()
+
+
 @pytest.mark.separate_users
 def test_client_libraries_follow_the_virtual_ip(run, make_cluster):
     """Ruby's beaneater produces and PHP's Pheanstalk works, while the host with the address loses its power."""

@@ -2,6 +2,7 @@
 
 import calendar
 import datetime
+import re
 import time
 import zoneinfo
 
@@ -133,6 +134,8 @@ def test_all_hosts_are_down_over_an_instant(make_cluster):
     for name, first_at, count in (("each", "2031-01-03", 2), ("move", "2031-01-02", 3)):
         drop, = queue.json("schedule", "show", name)["drops"]
         assert (drop["first_at"][:10], drop["until"][:10], drop["count"]) == (first_at, "2031-01-05", count)
+        row, = queue.mhactl("schedule", "show", name).partition("BECAUSE\n")[2].splitlines()
+        assert re.fullmatch(r"%s 00:00\S* .*2031-01-05 00:00\S* .* %d +%s" % (first_at, count, re.escape(drop["why"])), row.strip())
 
     set_clocks(cluster, "2031-01-05 00:00:00")
     wait_next(queue, "move", "2031-01-06T00:00")

@@ -89,6 +89,10 @@ def test_scripts(run, make_cluster, tmp_path):
     primary.host.stop(SCRIPTS)
     assert "mha4rdb-script.socket" in queue.mhactl("job", "run", "script", "note", "--wait", status=1)
 
+    # The list of results has no job that is still open, and a retried one once.
+    for state, jobs in (("done", [1, 2, 3, 4, 6]), ("cancelled", [5, 9]), ("closed", [1, 2, 3, 4, 5, 6, 9])):
+        assert [job["id"] for job in queue.json("job", "list", "--state", state)["jobs"]] == jobs
+
     # Both audit files have every result once, though a restart applies the log again.
     replica.host.kill(SERVICE)
     queue.start(replica.host)
@@ -148,4 +152,26 @@ def test_a_job_outlives_its_first_lease_and_the_leader_but_not_a_stop(make_clust
     node.host.stop(SERVICE)
     assert not node.host.processes("sleep")
     assert "stopped before it had finished" in queue.wait_state(job, "unclear", 2, node=cluster[leader.name])["outcome"]
+    queue.stop()
+
+
+@pytest.mark.full
+@pytest.mark.separate_users
+def test_a_script_ends_with_its_supervisor(make_cluster):
+    def end_supervisor(number):
+        job = queue.run_job("script", "long")
+        script, = wait_for("it runs", lambda: host.processes("sleep"))
+        with open("/proc/%d/stat" % script) as f:
+            os.kill(int(f.read().split()[3]), number)
+        shown = queue.wait_state(job, "unclear", 60)
+        assert not host.processes("sleep")
+        return shown["outcome"]
+
+    cluster = make_cluster()
+    host = cluster.begin(writer=False).host
+    queue = Queue.on_cluster(cluster)
+    queue.script("long", "exec sleep 600")
+    assert "stopped by a signal from outside" in end_supervisor(signal.SIGTERM)
+    assert "lease" in end_supervisor(signal.SIGKILL)
+    assert "job 2: its supervisor has gone without a result" in host.log(SERVICE)
     queue.stop()
