@@ -1,11 +1,24 @@
-/* joiner HOST CODE settings|configuration|enter NAME ADDRESS data|arbiter [KIND [old]]: one question of a new host, as `mhactl
- * join` asks it, without anything done on this host. Prints the answer as JSON; exit status 1: there was
+/* joiner HOST CODE settings|configuration|enter|remind NAME ADDRESS data|arbiter [KIND [old]]: one question of a new host, as `mhactl
+ * join` asks it, without anything done on this host. Prints the answer as JSON, except to remind; exit status 1: there was
  * none, and why is on standard error. */
 #include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "client/ctl/join_exchange.h"
+#include "client/ctl/joining.h"
+
+/* As a host with MariaDB does while it waits for its copy. */
+static int remind(char **argv)
+{
+    static struct joining joining = {.here.server = &db_mariadb};
+
+    snprintf(joining.spec.node, sizeof joining.spec.node, "%s", argv[4]);
+    snprintf(joining.own_address, sizeof joining.own_address, "%s", argv[5]);
+    if (join_find_listener(argv[1], argv[2], &joining.listener, &(struct error){0}) != ERR_OK)
+        return 1;
+    join_remind(&joining);
+    return 0;
+}
 
 int main(int argc, char **argv)
 {
@@ -17,6 +30,8 @@ int main(int argc, char **argv)
 
     if (argc < 7)
         return 2;
+    if (strcmp(argv[3], "remind") == 0)
+        return remind(argv);
     request.version = 1;
     request.takes_over = true;
     request.knows_vips = request.knows_arbiter_key = argc <= 8;

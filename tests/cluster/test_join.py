@@ -175,6 +175,20 @@ def test_codes_expire_and_make_room_for_new_ones(make_cluster):
     assert "does not know this code" in ask(cluster, host, codes[-1])["error"]
 
 
+@pytest.mark.full
+def test_a_code_outlasts_a_long_copy_if_its_host_reminds_of_it(make_cluster):
+    cluster = make_cluster(data=("db1",), arbiter=None, clocks=True)
+    node = cluster.begin(writer=False)
+    reminding, silent = [(Host(cluster.run, name, octet, cluster.switch), invite(cluster)) for name, octet in (("one", 51), ("other", 52))]
+    assert ask(cluster, *reminding)["key"] and ask(cluster, *silent)["key"]
+    node.clock.suspended_for(50 * 60)
+    reminding[0].run_command(*question(cluster, *reminding, "remind"), timeout=20, check=True)
+    node.clock.suspended_for(100 * 60)
+    invite(cluster)  # sets the timer
+    assert "does not know this code" in ask(cluster, *silent, "enter")["error"]
+    assert "its agent has not connected to db1" in ask(cluster, *reminding, "enter")["error"]
+
+
 def test_two_hosts_with_one_code_at_once(cluster, hosts):
     """One of them gets the settings, the other hears who."""
     for _ in range(5):

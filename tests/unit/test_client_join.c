@@ -142,6 +142,30 @@ static void site_among_agents_that_know_none(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(text, "all hosts need the same virtual IP"));
 }
 
+/* The machine that runs the test is in no cluster of that name, so nothing is on here. */
+static void services_that_are_not_offered_are_named(void)
+{
+    static struct joining joining = {
+        .host = "db1", .spec.cluster = "made-up", .uses_jobs = true, .backups = "/srv/backups"};
+    char said[1024], why[] = "it does not share\nits services";
+    struct ctl ctl = {.out = fmemopen(said, sizeof said, "w"), .outcome = json_pack("{s:[]}", "not_brought")};
+    Mha__JoinReply refusal = MHA__JOIN_REPLY__INIT;
+    const char *first = "", *second = "";
+
+    refusal.error = why;
+    joining.ctl = &ctl;
+    joining.services = &refusal;
+    CU_ASSERT_EQUAL(join_bring_services(&joining, true), CTL_OK);
+    fclose(ctl.out);
+    CU_ASSERT_PTR_NOT_NULL(strstr(said, "No services came along from db1: it does not share its services\n"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(said, "\n    mhactl backup init /srv/backups --key backup.key "));
+    CU_ASSERT_PTR_NOT_NULL(strstr(said, "\n    mhactl job on --cluster made-up\n"));
+    json_unpack(ctl.outcome, "{s:[{s:s} {s:s}]}", "not_brought", "service", &first, "service", &second);
+    CU_ASSERT_STRING_EQUAL(first, "backups");
+    CU_ASSERT_STRING_EQUAL(second, "jobs");
+    json_decref(ctl.outcome);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -156,6 +180,7 @@ int main(void)
     CU_add_test(suite, "empty server without the logs", empty_server_without_the_logs);
     CU_add_test(suite, "arbiter", arbiter);
     CU_add_test(suite, "a site among agents that know none", site_among_agents_that_know_none);
+    CU_add_test(suite, "services that are not offered", services_that_are_not_offered_are_named);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;
