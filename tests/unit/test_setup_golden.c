@@ -268,6 +268,28 @@ static void test_postgresql(void)
     compare_plan("join_postgresql.txt");
 }
 
+/* MySQL's own RPM, whose /etc/my.cnf the operator has edited since. The last test, as the host stays a member. */
+static void test_leave_takes_only_its_line_out_of_my_cnf(void)
+{
+    char said[4096];
+    FILE *out = fmemopen(said, sizeof said, "w");
+    struct error err;
+
+    write_program(PROGRAMS "/systemctl",
+                  "#!/bin/sh\ncase $* in *ExecStart*) printf '%s\\n' Id=mysqld.service "
+                  "LoadState=loaded ExecStart=" PROGRAMS "/mysqld; esac\n");
+    write_program(PROGRAMS "/mysqld", "#!/bin/sh\nprintf '%s\\n' 'mysqld  Ver 8.4.3 for Linux on x86_64' "
+                                      "'socket /var/lib/mysql/mysql.sock' 'port 3308'\n");
+    CU_ASSERT_FATAL(mkdir(FILES_CONFIGURATION, 0755) == 0 && undo_log_file("/etc/my.cnf", 0, &err) == ERR_OK);
+    write_file(FILES_AGENT, "database = { kind = \"mysql\"; };\n");
+    write_file("/etc/my.cnf",
+               "[mysqld]\n!includedir /etc/my.cnf.d\nport = 3308\n# !includedir /etc/my.cnf.d\n");
+    CU_ASSERT_EQUAL(setup_undo(true, out, &err), ERR_OK);
+    fclose(out);
+    CU_ASSERT_PTR_NOT_NULL(strstr(said, "/etc/my.cnf, mode 0644:\n    [mysqld]\n    port = 3308\n"
+                                        "    # !includedir /etc/my.cnf.d\n\n"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -291,6 +313,8 @@ int main(void)
     CU_add_test(suite, "a quoted word stays one", test_a_quoted_word_stays_one);
     CU_add_test(suite, "a Galera cluster that is running", test_galera_takeover);
     CU_add_test(suite, "PostgreSQL", test_postgresql);
+    CU_add_test(suite, "leave takes only its line out of my.cnf",
+                test_leave_takes_only_its_line_out_of_my_cnf);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
