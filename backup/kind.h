@@ -62,6 +62,7 @@ struct log_source;
 struct log_kind {
     /* Connects when it needs to, also after an error. NULL: no memory. */
     struct log_source *(*open)(const struct backup_settings *settings);
+    /* Only with `release`: any other source lasts as long as its process. */
     void (*close)(struct log_source *source);
     /* Only where the archive has positions of its own: the log's end, which then stands for `settled`. `joined`:
      * a node may have begun a new log since the last call. Such a kind's fetch gets the last piece's detail. */

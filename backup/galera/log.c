@@ -35,11 +35,6 @@ static struct log_source *open_source(const struct backup_settings *settings)
     return source;
 }
 
-static void close_source(struct log_source *source)
-{
-    free(source);
-}
-
 static enum error_code connect_source(struct log_source *source, struct error *err)
 {
     uint64_t mark = source->node.mark;
@@ -220,7 +215,6 @@ static uint64_t position_rank(const struct position *position)
 
 const struct log_kind log_galera = {
     .open = open_source,
-    .close = close_source,
     .find_end = find_end,
     .begin = begin_line,
     .fetch = fetch_piece,

@@ -51,11 +51,6 @@ static struct log_source *open_source(const struct backup_settings *settings)
     return source;
 }
 
-static void close_source(struct log_source *source)
-{
-    free(source);
-}
-
 enum error_code cut_read_mark(struct query *own, uint64_t *mark, struct error *err)
 {
     char text[32];
@@ -239,7 +234,6 @@ static enum error_code fetch_piece(struct log_source *source, const struct posit
 
 const struct log_kind log_mariadb = {
     .open = open_source,
-    .close = close_source,
     .begin = begin_line,
     .fetch = fetch_piece,
     .scan = scan_binlog,
@@ -250,7 +244,6 @@ const struct log_kind log_mariadb = {
 
 const struct log_kind log_mysql = {
     .open = open_source,
-    .close = close_source,
     .begin = begin_line,
     .fetch = fetch_piece,
     .scan = scan_binlog,
