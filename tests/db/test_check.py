@@ -635,6 +635,18 @@ def test_checks_one_after_the_other(server, worker):
 
 
 @pytest.mark.full
+def test_a_check_that_hangs_is_given_up(server, worker):
+    """The view stands for a table on a disk that does not answer: no timeout of the server ends that wait."""
+    worker.up()
+    server.query("RENAME TABLE mysql.func TO mysql.kept")
+    server.query("CREATE VIEW mysql.func AS SELECT '' AS name, SLEEP(100) AS dl")
+    with pytest.raises(Refused, match="did not complete it in time"):
+        worker.ask("check", 30)
+    server.query("RENAME TABLE mysql.func TO mysql.slow, mysql.kept TO mysql.func")
+    assert subjects(worker.ask("check")["findings"], fatal=True) == []
+
+
+@pytest.mark.full
 @pytest.mark.kinds("mysql")
 def test_offline_mode_is_not_taken_for_a_wrong_password(server, worker):
     """https://github.com/openark/orchestrator/issues/995"""
