@@ -171,6 +171,24 @@ def test_check_names_who_is_not_heard_and_why(cluster):
     wait_for("the arbiter is back", lambda: not [f for f in check(cluster, primary) if f["node"] == "arb"], 20)
 
 
+@pytest.mark.full
+def test_check_passes_on_what_is_wrong_with_the_arbiters_file(cluster):
+    def edit(old, new):
+        rewrite(cluster.arbiter, old, new, "etc/arbiter.conf")
+
+    primary = cluster.begin(writer=False)
+    edit("clusters = (", "clusters = ((")
+    found = wait_finding(cluster, primary, "arb", "arbiter.conf", ["runs with its earlier settings"], fatal=False)
+    assert "systemctl reload mha4rdb-arbiter" in found["remedy"]
+    edit("clusters = ((", "clusters = (")
+    wait_for("nothing is found there", lambda: not about(check(cluster, primary), "arb", "arbiter.conf"), 20)
+
+    edit('"shop"', '"blog"')
+    with open(os.path.join(cluster.arbiter.host.dir, "etc/cluster.key"), "w") as f:  # the present one names its cluster
+        f.write("%064x\n" % 7)
+    wait_finding(cluster, primary, "arb", "arbiter.conf", ["no longer lists this cluster", "add it to `clusters` again"], fatal=False)
+
+
 @pytest.mark.parametrize("cluster", [pytest.param({"clocks": True}, id="mariadb")], indirect=True)
 def test_check_names_a_wrong_clock_and_an_address_out_of_reach(cluster):
     cluster.begin(writer=False)
