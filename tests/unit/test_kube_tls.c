@@ -1,12 +1,18 @@
 /* The operator's certificates over the years, the user's Secret, and the stages of TLS. */
 #include <openssl/pem.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
 
 #include "common/net/x509.h"
 #include "kube/operator/certificates.h"
 #include "kube/operator/encryption.h"
+#include "kube/pod/certificate.h"
 #include "kube/pod/output.h"
 #include "kube/pod/tls_options.h"
 #include "kube_fixture.h"
+#include "mounts.h"
+#include "pod_pretend.h"
 
 #define START 1800000000
 #define YEAR_S (365 * X509_DAY_S)
@@ -512,6 +518,69 @@ static void test_what_follows_the_plan(void)
               !has_option("mariadb", TLS_VERIFIED, TLS_VERIFIED, "ssl_ca"));
 }
 
+/* `mha4rdb-kube certificate`, with /mnt as its root. */
+static pid_t follow_certificates(void)
+{
+    pid_t child = fork();
+
+    if (child != 0)
+        return child;
+    pod_pretend("shop-0");
+    setenv("MHA4RDB_CLUSTER", "shop", 1);
+    setenv("MHA4RDB_POD_UID", "1", 1);
+    setenv("MHA4RDB_POD_IP", "192.0.2.1", 1);
+    setenv("MHA4RDB_NODE", "n1", 1);
+    alarm(60);
+    _exit(chroot("/mnt") == 0 ? certificate_main() : 1);
+}
+
+static bool pod_comes_to_report(const char *field)
+{
+    for (int i = 0; i < 1000; i++, usleep(20000)) {
+        json_t *tls = json_load_file("/mnt" KUBE_TLS_REPORT_FILE, 0, NULL);
+
+        object_put(object_at(reports, names[0]), "tls", tls);
+        if (object_at(tls, field))
+            return true;
+    }
+    return false;
+}
+
+static void test_a_pod_cannot_store_its_certificate(void)
+{
+    static const char *const folders[] = {KUBE_INPUT, KUBE_TLS_INPUT, "/run", KUBE_RUN, "/etc"};
+    pid_t child;
+
+    if (!mounts_make_private() || !mount_empty("/mnt")) {
+        printf("skipped, as nothing can be mounted here ");
+        return;
+    }
+    begin_with_tls();
+    for (int pod = 0; pod < 3; pod++)
+        start_pod(pod);
+    renew();
+    follow_operator();
+    CU_ASSERT(holds("UpToDate"));
+    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+        mkdir(SPRINTF("/mnt%s", folders[i]), 0700);
+    write_file("/mnt" KUBE_SPEC_FILE, "{\"engine\": \"mariadb\"}");
+    write_file("/mnt" KUBE_PLAN_FILE, "{}");
+    write_file("/mnt" KUBE_TLS_INPUT "/server", object_text(served, "server"));
+    write_file("/mnt" KUBE_TLS_INPUT "/trusted", object_text(served, "trusted"));
+    CU_ASSERT_FATAL((child = follow_certificates()) > 0);
+
+    CU_ASSERT(pod_comes_to_report("failure"));
+    turn();
+    CU_ASSERT(says("UpToDate", "CertificateNotLoaded",
+                   "shop-0 has not loaded the new certificate: cannot write " KUBE_ETC));
+    mkdir("/mnt" KUBE_ETC, 0700);
+    CU_ASSERT(pod_comes_to_report("certificate"));
+    turn();
+    CU_ASSERT(holds("UpToDate"));
+    kill(child, SIGKILL);
+    waitpid(child, NULL, 0);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -535,6 +604,7 @@ int main(void)
     CU_ADD_TEST(suite, test_the_default);
     CU_ADD_TEST(suite, test_the_setting_waits_for_the_replicas);
     CU_ADD_TEST(suite, test_what_follows_the_plan);
+    CU_ADD_TEST(suite, test_a_pod_cannot_store_its_certificate);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
