@@ -158,6 +158,19 @@ def test_an_import_replaces_all_accounts(space, server):
     assert db.as_root("shop-0", ours) == before
 
 
+def test_only_the_primary_has_loaded_a_storage_engine_on_mariadb(space):
+    def is_named():
+        return "plugin ARCHIVE" in db.mhactl("check", check=False).stdout
+
+    db = space.start("mariadb", replicas=2)
+    db.as_root(db.primary(), "INSTALL SONAME 'ha_archive'")
+    assert not is_named(), "no table has it"
+    db.as_root(db.primary(), "SET sql_log_bin = 0; CREATE DATABASE old; CREATE TABLE old.kept (k INT) ENGINE = ARCHIVE")
+    assert is_named()
+    db.as_root(db.replicas()[0], "INSTALL SONAME 'ha_archive'")
+    assert not is_named()
+
+
 def test_a_new_server_knows_no_named_time_zone(space):
     """https://github.com/mariadb-operator/mariadb-operator/issues/684"""
     db = space.database("mariadb", replicas=1, settings={"default_time_zone": "Asia/Kathmandu"})

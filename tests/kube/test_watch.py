@@ -48,7 +48,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.begin(200, Content_Length=10**9)
             for event in iter(self.server.events[kind].get, None):
                 self.wfile.write(json.dumps(event).encode() + b"\n")
-                if event["type"] == "ERROR":
+                if event.get("type") == "ERROR":
                     break
 
 
@@ -94,6 +94,12 @@ def test_it_lists_again_only_after_410_and_waits_as_it_is_told(server):
     assert [each.query["resourceVersion"] for each in server.seen("watch", "pods")] == ["5", "9", "9"]
     assert pauses(server.seen("watch", "pods"))[1] >= 6 and pauses(server.seen("list", "secrets"))[1] >= 4
     assert all(pause >= least for pause, least in zip(pauses(server.seen("watch", "roles"))[1:], (1, 2, 4)))
+
+
+def test_a_list_in_answer_to_a_watch_is_not_believed(server):
+    server.events["pods"].put({"metadata": {"resourceVersion": "9"}, "items": [{"metadata": {"name": "shop-0", "resourceVersion": "8"}}]})
+    wait_for("it watches again", lambda: len(server.seen("watch", "pods")) == 2, 20, 0.1)
+    assert [each.query["resourceVersion"] for each in server.seen("watch", "pods")] == ["5", "5"]
 
 
 def test_a_new_cluster_has_no_turn_until_its_claims_are_listed(server):
