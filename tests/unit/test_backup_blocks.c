@@ -332,6 +332,31 @@ static void test_a_full_storage_is_told_from_other_failures(void)
     strcpy(settings.repository, top);
 }
 
+static void test_a_full_disk_is_named_and_its_files_are_given_up(void)
+{
+    begin("unpacked");
+    SHELL("rm -rf data out && mkdir data && " NOISE("file", 2000000) " && tar -c -f stream -C data .");
+    copy();
+    if (!mount_small_disk("out")) {
+        printf("skipped, as nothing can be mounted here ");
+        return;
+    }
+    FAILS(unpack(), ERR_IO, "cannot write the unpacked copy: base/file: No space left");
+    SHELL("test ! -e out/" UNPACK_NOTE);
+    CU_ASSERT(umount("out") == 0);
+}
+
+static void test_a_state_dir_that_takes_no_sums(void)
+{
+    begin("sumless");
+    SHELL("rm -rf data && mkdir data && " NOISE("file", 100000));
+    copy_folder();
+    strcat(settings.state_dir, "/gone");
+    FAILS(copy_some("db2", SIZE_MAX), ERR_IO, path_format("copy's sums in %s/gone/sums: No such", top).text);
+    SHELL("mkdir gone");
+    CU_ASSERT(copy_folder() < 1000);
+}
+
 /* ---- xbstream ---- */
 
 static FILE *stream;
@@ -517,6 +542,8 @@ int main(void)
     CU_ADD_TEST(suite, test_a_needed_copy_is_not_removed);
     CU_ADD_TEST(suite, test_damage_spoils_what_builds_on_it);
     CU_ADD_TEST(suite, test_a_full_storage_is_told_from_other_failures);
+    CU_ADD_TEST(suite, test_a_full_disk_is_named_and_its_files_are_given_up);
+    CU_ADD_TEST(suite, test_a_state_dir_that_takes_no_sums);
     CU_ADD_TEST(suite, test_xbstream);
     CU_ADD_TEST(suite, test_streams_that_are_refused);
     CU_ADD_TEST(suite, test_negative_numbers);

@@ -1,4 +1,4 @@
-/* Kept PostgreSQL data gets a control file of its own, in place of one that may be the only one. */
+/* Kept PostgreSQL data is whole, and gets a control file of its own, in place of one that may be the only one. */
 #include <CUnit/Basic.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -10,6 +10,7 @@
 
 #include "backup/kind.h"
 #include "backup/postgres/kept.h"
+#include "backup/restore/links.h"
 #include "common/base/file.h"
 #include "common/base/note.h"
 
@@ -89,6 +90,21 @@ static void test_a_whole_control_file_at_every_moment(void)
     CU_ASSERT(file_remove_tree(directory));
 }
 
+static void test_nothing_is_kept_without_a_tablespace(void)
+{
+    static const struct local_kind kind = {.keep = pg_keep};
+    const struct links_order order = {&kind, "data", "kept", "/.mha4rdb-kept/1"};
+    char directory[] = "/tmp/mha-test-kept-XXXXXX";
+    struct error err = {0};
+    uint64_t bytes;
+
+    CU_ASSERT_FATAL(mkdtemp(directory) && chdir(directory) == 0 && file_make_folders("data/pg_tblspc", 0700));
+    CU_ASSERT(symlink("../../unmounted", "data/pg_tblspc/16384") == 0);
+    CU_ASSERT_EQUAL(links_keep(&order, &bytes, &err), ERR_IO);
+    CU_ASSERT_STRING_EQUAL(err.text, "cannot find data/pg_tblspc/16384: No such file or directory");
+    CU_ASSERT(file_remove_tree(directory));
+}
+
 int main(void)
 {
     unsigned failures;
@@ -97,6 +113,7 @@ int main(void)
     CU_initialize_registry();
     suite = CU_add_suite("kept data", NULL, NULL);
     CU_add_test(suite, "a whole control file at every moment", test_a_whole_control_file_at_every_moment);
+    CU_add_test(suite, "nothing is kept without a tablespace", test_nothing_is_kept_without_a_tablespace);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

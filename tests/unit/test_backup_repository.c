@@ -1,6 +1,7 @@
 /* A repository in a directory, with the real zstd and age. */
 #include <fcntl.h>
 #include <linux/capability.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 
 #include "backup/prune.h"
@@ -8,6 +9,7 @@
 #include "backup/repository/trust.h"
 #include "backup/restore/target.h"
 #include "common/base/io.h"
+#include "tests/unit/mounts.h"
 #include "tests/unit/repository_fixture.h"
 
 static struct line_name first;
@@ -138,6 +140,10 @@ static void test_copies(void)
     SHELL("cd copies/*/copy/* && rm base.0000 && mkfifo base.0000");
     FAILS(get(&again, "out"), ERR_CORRUPT, "base.0000: the file is missing");
     SHELL("rm copies/*/copy/*/base.0000");
+    OK(trust_put_record(repository, path_in_copy(first, manifest.name, MANIFEST_FILE).text,
+                        strdup("{\n  \"format\": 1\n}\n"), &err));
+    FAILS(repository_read_manifest(repository, first, manifest.name, &again, &err), ERR_CORRUPT,
+          "a field is missing");
     OK(trust_put_record(repository, path_in_copy(first, manifest.name, MANIFEST_FILE).text,
                         strdup("{\n  \"format\": 3\n}\n"), &err));
     FAILS(repository_read_manifest(repository, first, manifest.name, &again, &err), ERR_NEWER, "upgrade");
@@ -413,6 +419,34 @@ static void test_files_that_stay_keep_no_others(void)
     SHELL("chmod -R u+w staying");
 }
 
+/* As in a locked bucket, after the answer to the first attempt was lost. */
+static void test_a_refused_piece_counts_if_it_is_there(void)
+{
+    struct piece_name name = {1, 5, 5, SECOND_US, 0}, next = {2, 5, 5, SECOND_US, 0};
+    int piece, longer;
+
+    if (!mounts_make_private()) {
+        printf("skipped, as nothing can be mounted here ");
+        return;
+    }
+    CU_ASSERT_FATAL(mkdir("bucket", 0700) == 0 && mount_empty("bucket"));
+    SHELL("printf '[here]\\ntype = local\\n' >rclone.conf && chmod 600 rclone.conf");
+    snprintf(settings.rclone_config, sizeof settings.rclone_config, "%s/rclone.conf", top);
+    snprintf(settings.repository, sizeof settings.repository, "rclone:here:%s/bucket", top);
+    begin("locked");
+    piece = io_memory_file("piece", "a");
+    longer = io_memory_file("longer", "ab");
+    OK(repository_put_piece(repository, first, &name, piece, &err));
+    CU_ASSERT(mount(NULL, "bucket", NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) == 0);
+    CU_ASSERT_EQUAL(repository_put_piece(repository, first, &name, piece, &err), ERR_OK);
+    FAILS(repository_put_piece(repository, first, &name, longer, &err), ERR_IO, "read-only");
+    FAILS(repository_put_piece(repository, first, &next, piece, &err), ERR_IO, "read-only");
+    close(piece);
+    close(longer);
+    CU_ASSERT(umount("bucket") == 0);
+    strcpy(settings.repository, top);
+}
+
 int main(void)
 {
     CU_pSuite suite = fixture_begin("backup: repository");
@@ -428,5 +462,6 @@ int main(void)
     CU_ADD_TEST(suite, test_two_versions_of_a_file_are_not_mixed);
     CU_ADD_TEST(suite, test_files_that_stay_keep_no_others);
     CU_ADD_TEST(suite, test_keys);
+    CU_ADD_TEST(suite, test_a_refused_piece_counts_if_it_is_there);
     return fixture_run();
 }

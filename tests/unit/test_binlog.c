@@ -129,6 +129,20 @@ static void test_ends_at_what_is_settled(void)
     CU_ASSERT(gather.done && has(piece, ""));
 }
 
+/* Any other code would end the line. */
+static void test_a_full_disk(void)
+{
+    FILE *roomy = piece;
+
+    CU_ASSERT_FATAL((piece = fopen("/dev/full", "w")) && setvbuf(piece, NULL, _IONBF, 0) == 0);
+    start("0-1-2", "0-1-3", "0-1-2");
+    commit("0-1-3");
+    CU_ASSERT(err.code == ERR_IO && strstr(err.text, "cannot write a piece of the log: No space left"));
+    CU_ASSERT(head.transactions == 0 && position_compare(&head.to, &head.from) == POSITION_EQUAL);
+    fclose(piece);
+    piece = roomy;
+}
+
 static void test_rotation_and_crash(void)
 {
     start("0-1-2", "0-1-9", "0-1-2");
@@ -354,6 +368,7 @@ int main(void)
     CU_initialize_registry();
     suite = CU_add_suite("backup: the binary log", NULL, NULL);
     CU_ADD_TEST(suite, test_ends_at_what_is_settled);
+    CU_ADD_TEST(suite, test_a_full_disk);
     CU_ADD_TEST(suite, test_rotation_and_crash);
     CU_ADD_TEST(suite, test_logs_of_other_nodes);
     CU_ADD_TEST(suite, test_gaps);

@@ -253,6 +253,55 @@ static void test_stopped_in_the_middle(void)
     relay_stop(NULL);
 }
 
+/* Both ends of that connection then hold little. */
+static void narrow(int near)
+{
+    struct sockaddr_in ours, peer;
+
+    CU_ASSERT_EQUAL(setsockopt(near, SOL_SOCKET, SO_RCVBUF, &(int){65536}, sizeof(int)), 0);
+    getsockname(near, (struct sockaddr *)&ours, &(socklen_t){sizeof ours});
+    for (int fd = 0; fd < 1024; fd++)
+        if (getpeername(fd, (struct sockaddr *)&peer, &(socklen_t){sizeof peer}) == 0 &&
+            peer.sin_family == AF_INET && peer.sin_port == ours.sin_port)
+            CU_ASSERT_EQUAL(setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &(int){4096}, sizeof(int)), 0);
+}
+
+static bool descriptors_fall_to(unsigned count)
+{
+    unsigned tries = 0;
+
+    while (count_entries("/proc/self/fd") != count && ++tries < WAIT_MS)
+        usleep(1000);
+    return tries < WAIT_MS;
+}
+
+static void test_a_reader_that_leaves_after_the_donor(void)
+{
+    enum { BYTES = 250000 }; /* more than the sockets hold, and less than the relay does */
+    struct speech speech;
+    unsigned fds;
+    int near, far, other;
+
+    begin(1000);
+    fds = count_entries("/proc/self/fd");
+    near = dial();
+    far = answer();
+    narrow(near);
+    start_speech(&speech, far, BYTES);
+    pthread_join(speech.thread, NULL);
+    for (unsigned tries = 0; relay_bytes(relay) < BYTES && tries < WAIT_MS; tries++)
+        usleep(1000);
+    other = dial(); /* by the end of this one, it has seen the donor's */
+    close(answer());
+    CU_ASSERT(hear(other, 0));
+    close(other);
+    CU_ASSERT(descriptors_fall_to(fds + 3));
+    close(near);
+    CU_ASSERT(descriptors_fall_to(fds));
+    relay_stop(relay);
+    close(listener);
+}
+
 static void test_too_many_connections(void)
 {
     int ends[RELAY_CONNECTIONS_MAX], fars[RELAY_CONNECTIONS_MAX], one_more;
@@ -292,6 +341,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_reader_that_is_slow);
     CU_ADD_TEST(suite, test_a_donor_that_is_away);
     CU_ADD_TEST(suite, test_stopped_in_the_middle);
+    CU_ADD_TEST(suite, test_a_reader_that_leaves_after_the_donor);
     CU_ADD_TEST(suite, test_too_many_connections);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
