@@ -275,6 +275,8 @@ $(filter $(BUILD)/tests/unit/test_vipd_%,$(filter-out %_client,$(UNIT_TESTS))): 
 	$(link) -lcunit $(PROTO_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(CONFINE_LIBS)
 $(BUILD)/tests/unit/test_launcher $(BUILD)/tests/unit/test_write_progress: %: %.o $(LAUNCHER_LIB) $(DBWORKER_LIB) $(COMMON_LIB)
 	$(link) -lcunit
+$(BUILD)/tests/unit/test_guard: %: %.o | $(MARIADB_GUARD)
+	$(link) -lcunit -pthread -L$(BUILD) -l:mha4rdb_guard.so -Wl,-rpath,'$$ORIGIN/../..'
 # These need common/ alone.
 COMMON_TESTS := test_run $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
 $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)
