@@ -119,6 +119,25 @@ def check_purging(cluster, backups, primary):
     assert "does not reach back" in primary.host.log(SERVICE)
 
 
+def test_damage_in_the_log_ends_the_line_once_there_is_a_later_file(make_cluster, kind):
+    backups, primary = begin(make_cluster(kind=kind, data=("db1",), arbiter=None))
+    query = primary.server.query
+    query(insert("first"))
+    backups.wait_archived()
+    primary.host.stop(SERVICE)
+    query(*["SET binlog_transaction_compression = 0"] * (kind == "mysql"), insert("rotten"))
+    with open(primary.server.binlogs()[-1], "r+b") as log:
+        log.seek(log.read().rindex(b"<rotten>"))
+        log.write(b"[")
+    backups.start(primary)
+    backups.wait("the remedy is named", lambda: "; run FLUSH BINARY LOGS on this server" in primary.host.log(SERVICE))
+    assert len(backups.files("line-*")) == 1
+    query("FLUSH BINARY LOGS")
+    backups.wait_archived(120)
+    query(insert("second"))
+    assert archived(backups) == [["first"], ["second"]]
+
+
 def check_backlog(cluster, backups, primary):
     """It is read once, in little memory."""
     backups.wait_copied()

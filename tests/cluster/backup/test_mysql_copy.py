@@ -102,6 +102,27 @@ def test_killed_producer_and_failover(make_cluster, kind):
     assert not producers(replica) and not list(pathlib.Path(replica.host.dir).glob("clone/*"))
 
 
+@pytest.mark.separate_users
+def test_an_interrupted_copy_and_one_that_cannot_be_buffered(make_cluster, run):
+    faults.own_mounts()
+    disk = faults.Disk(run, "small", 400)
+    os.chown(disk.folders[0], run.users.agent, run.users.agent)
+    cluster, backups, primary, replica = begin(make_cluster, "mariadb")
+    copies = backups.copies()
+    with hanging_copy(backups, replica) as process:
+        process.send_signal(signal.SIGINT)
+        assert "the copy was cancelled: the command was interrupted" in outcome(process, 1)
+    wait_for("mariadb-backup has ended", lambda: not producers(replica))
+
+    conf = pathlib.Path(backups.conf(primary))
+    conf.write_text(conf.read_text().replace('"%s/backup"' % primary.host.dir, '"%s"' % disk.folders[0]))
+    with hanging_copy(backups, primary) as process:
+        disk.fill()
+        primary.server.query("INSERT INTO shop.big VALUES (-1, '')", timeout_s=9)
+    assert "cannot buffer the copy in %s: No space left" % disk.folders[0] in outcome(process, 1)
+    assert backups.copies() == copies
+
+
 def test_mariadb_backups_lock_gives_way(make_cluster):
     cluster, backups, primary, replica = begin(make_cluster, "mariadb")
     with hanging_copy(backups, primary) as process:

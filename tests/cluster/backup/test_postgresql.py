@@ -9,6 +9,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import time
 
 import pytest
@@ -17,6 +18,7 @@ from bed import postgresql, rows, wire
 from bed.backup import SERVICE, Backups
 from bed.host import wait_for
 from bed.server import as_user
+from steps import rewrite
 from timelines import force_failover, promote_by_hand, short_of_a_fork
 
 pytestmark = [pytest.mark.full, pytest.mark.separate_users]
@@ -394,3 +396,50 @@ def test_a_locale_that_the_restoring_host_lacks_is_named(make_cluster, monkeypat
     monkeypatch.setenv("LOCPATH", locales)
     with backups.serving(directory) as server:
         server.connect(dbname="far").close()
+
+
+def test_wal_that_is_damaged_after_it_was_fetched(make_cluster):
+    """To the server, a wrong checksum is simply the end of the WAL."""
+    cluster, backups, primary = begin(make_cluster, "CREATE TABLE shop.note (t text)", data=("db1",), arbiter=None)
+    insert(primary, 1)
+    primary.server.query("INSERT INTO shop.note VALUES ('<rotten>')")
+    insert(primary, 2)
+    backups.wait_archived()
+    tools = primary.host.directory("tools", cluster.run.users.database)
+    os.symlink(postgresql.tool("pg_controldata"), tools + "/pg_controldata")
+    primary.host.file("tools/postgres", '#!/bin/sh\n[ "$1" != --single ] || LC_ALL=C sed -i "s/<rotten>/[rotten]/" "$3"/pg_wal/0*\nexec %s "$@"\n'
+                      % postgresql.tool("postgres"), mode=0o755)
+    conf = pathlib.Path(backups.conf(primary))
+    conf.write_text(conf.read_text().replace(os.path.join(postgresql.prefix(), "bin"), tools))
+    result = backups.mhactl("restore", "--to", "latest", "--into", backups.new_directory(), check=False)
+    last = re.search(r"the replay ended at (\S+), before the target .* the last target that works is --to before:\1,", result.stderr)
+    assert result.returncode == 1 and last, result
+    with backups.restored("before:" + last[1]) as server:
+        assert items(server) == [1]
+
+
+# Leads from port 5433 to the server, and asks it for a manifest too.
+RELAY = """
+import socket, sys, threading
+def carry(source, to):
+    while data := source.recv(1 << 16):
+        to.sendall(data.replace(b"LABEL 'mha4rdb'", b"MANIFEST 'yes' "))
+listener = socket.create_server((sys.argv[1], 5433))
+print(flush=True)
+while near := listener.accept()[0]:
+    far = socket.create_connection((sys.argv[1], 5432))
+    for ends in (near, far), (far, near):
+        threading.Thread(target=carry, args=ends).start()
+"""
+
+
+def test_a_copy_with_messages_that_were_not_asked_for_is_not_kept(make_cluster):
+    cluster, backups, primary = begin(make_cluster, data=("db1",), arbiter=None)
+    copies = backups.copies()
+    relay = cluster.run.spawn(primary.host.enter(sys.executable, "-c", RELAY, primary.host.address), stdout=subprocess.PIPE)
+    assert relay.stdout.readline()
+    rewrite(primary, "port = 5432", "port = 5433")
+    result = backups.mhactl("backup", "now", check=False)
+    relay.kill()
+    assert result.returncode == 1 and "answer to BASE_BACKUP is not understood" in result.stderr, result
+    assert backups.copies() == copies

@@ -292,6 +292,22 @@ def test_a_failed_replay_names_the_last_target_and_can_skip(make_cluster, kind):
 
 
 @full
+def test_a_copy_that_holds_more_than_its_manifest_says_is_refused(make_cluster):
+    site = Site(make_cluster, "mysql")
+    site.begin()
+    first, = site.copies()
+    site.sql("DROP TABLE shop.item")
+    site.wait_archived()
+    target = json.loads(site.mhactl("backup", "find", "--since", "1h", "-o", "json").stdout)["transactions"][-1]["target"]
+    site.mhactl("backup", "now", "--full")
+    site.wait_archived()
+    earlier = json.loads(pathlib.Path(first, "manifest.json").read_text())
+    site.rewrite(site.copies()[-1] + "/manifest.json", **{key: earlier[key] for key in ("from", "to")})
+    shutil.rmtree(first)
+    assert re.search(r"the replay ended at \S+ instead of ", site.refused(target))
+
+
+@full
 @pytest.mark.parametrize("kind", ["mariadb", "mysql", "postgresql"])
 def test_a_time_is_before_every_transaction_that_was_open(make_cluster, kind):
     """With two nodes a piece has several seconds of the log, here both the last commit before the target and the first after it."""

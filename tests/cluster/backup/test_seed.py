@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import subprocess
 import stat
 import subprocess
 
@@ -12,7 +13,8 @@ from bed.backup import SERVICE, Backups
 from bed.host import wait_for
 from tiers import SERVERS
 
-pytestmark = [pytest.mark.full, pytest.mark.parametrize("kind", SERVERS)]
+pytestmark = pytest.mark.full
+every_kind = pytest.mark.parametrize("kind", SERVERS)
 
 
 def rebuild(node):
@@ -51,6 +53,7 @@ def switch_over(cluster, old):
     cluster.wait_in_sync()
 
 
+@every_kind
 def test_a_former_primary_with_errant_transactions(make_cluster, kind):
     cluster, backups, node, primary = begin(make_cluster, kind)
     assert "is the primary" in refused(backups, node)
@@ -78,6 +81,7 @@ def test_a_former_primary_with_errant_transactions(make_cluster, kind):
     assert not cluster.harm()
 
 
+@every_kind
 def test_killed_with_half_of_the_files_moved(make_cluster, kind):
     cluster, backups, primary, node = begin(make_cluster, kind)
     tools = node.host.directory("tools", cluster.run.users.database)
@@ -97,6 +101,33 @@ def test_killed_with_half_of_the_files_moved(make_cluster, kind):
     cluster.wait_in_sync()
     assert not leftovers(node)
     assert not cluster.harm()
+
+
+def test_a_server_that_cannot_tell_the_name_of_its_log(make_cluster):
+    """It does not find the restored GTID state, and gtid_slave_pos has only the last primary's part of that."""
+    cluster = make_cluster(kind="mariadb", rejoin="manual")
+    backups = Backups(cluster)
+    node = cluster.begin(pace_ms=50)
+    primary = cluster.other(node)
+    backups.begin()
+    switch_over(cluster, node)
+    own, = (item for item in node.server.variable("gtid_binlog_state").split(",") if item.split("-")[1] == str(node.server.server_id))
+    config = pathlib.Path(node.server.config_file)
+    good = config.read_text()
+    node.server.configure("innodb_page_size=8192\n")  # so that it stays down
+    node.host.kill("database")
+    primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
+    backups.wait_archived()
+    assert "name that with --datadir" in refused(backups, node)
+    process = cluster.run.spawn(backups.command(node, *rebuild(node), "--datadir", node.server.datadir),
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert any("unpacking" in line for line in process.stdout)
+    config.write_text(good)
+    said = process.communicate(timeout=90)[0]
+    assert process.returncode == 0, said
+    assert own in node.server.variable("gtid_binlog_state").split(",")
+    switch_over(cluster, primary)
+    assert node.server.has_table("later") and not cluster.harm()
 
 
 def discard_log(cluster, primary):
@@ -119,6 +150,7 @@ def discard_log(cluster, primary):
     wait_for("the log is gone", gone, 60, 0.5)
 
 
+@every_kind
 def test_the_primary_has_discarded_the_log_since(make_cluster, kind):
     cluster, backups, primary, node = begin(make_cluster, kind)
     primary.host.stop(SERVICE)

@@ -276,6 +276,22 @@ def test_the_servers_rules_and_accounts_have_changed_since(make_cluster, kind):
     story.everywhere([(1,), (2,)], "SELECT i FROM listed ORDER BY i")
 
 
+def test_a_key_whose_parent_is_gone(make_cluster):
+    def fill(story):
+        story.sql("CREATE DATABASE d", database=None)
+        story.sql("CREATE TABLE maker (id INT PRIMARY KEY)", "INSERT INTO maker VALUES (1)",
+                  "CREATE TABLE item (maker INT, CONSTRAINT made FOREIGN KEY (maker) REFERENCES maker (id))", "INSERT INTO item VALUES (1)")
+
+    story = Story(make_cluster, "mariadb", fill)
+    story.mark_target()
+    story.sql("ALTER TABLE item DROP FOREIGN KEY made", "DROP TABLE maker", "UPDATE item SET maker = 2")
+    assert "made cannot be restored, so nothing is replaced" in story.restore("--table", "d.item", "--replace", "--yes", status=1)
+    story.everywhere([(2,)], "SELECT maker FROM item")
+    story.sql("DROP TABLE item")
+    assert re.search("made is left out, because of .*maker' doesn't exist", story.restore("--table", "d.item"))
+    story.everywhere([(1,)], "SELECT maker FROM item")
+
+
 # -- PostgreSQL --
 
 PG_ITEM = "SELECT item::text FROM %s AS item ORDER BY id"

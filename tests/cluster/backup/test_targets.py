@@ -151,6 +151,8 @@ def test_mistakes_with_init_and_restore(make_cluster):
     untouched = sorted(etc.iterdir())
     assert "add --key FILE" in refused(backups, "backup", "init", backups.repository, node=second)
     assert "key" in refused(backups, "backup", "init", backups.repository, "--key", str(etc / "nothing.key"), node=second)
+    assert "--from needs the key" in refused(backups, "backup", "list", "--from", backups.repository, node=second, status=2)
+    assert "--from needs the remote's configuration" in refused(backups, "backup", "list", "--from", "rclone:s3:bucket", status=2)
     assert "folder above" in refused(backups, "backup", "init", backups.folder, "--key", backups.key, node=second)
     wrong = cluster.client.file("wrong.key", subprocess.check_output("age-keygen", text=True))
     assert wrong + " is the wrong key" in refused(backups, "backup", "init", backups.repository, "--key", wrong, node=second)

@@ -159,6 +159,60 @@ def test_kept_data_is_not_used_up_beside_a_primary_that_lacks_its_writes(make_cl
 
 
 @pytest.mark.full
+def test_a_replica_that_cannot_take_over_is_not_restored(make_cluster):
+    story = Story(make_cluster, "mariadb")
+    node = story.replica()
+    with story.cluster.primary().server.connect() as another_backup:
+        another_backup.query("BACKUP STAGE START")
+        said = story.refused(node, "--yes")
+    assert node.name + " must become the primary to keep the last writes, and cannot (run this on the primary" in said, said
+    story.is_whole()
+    assert story.restores() == 0 and not leftovers(node)
+
+
+@pytest.mark.full
+def test_a_restore_that_fails_on_a_single_node_names_the_way_back(make_cluster):
+    story = Story(make_cluster, "mariadb", **ALONE)
+    node, usual = story.cluster.primary(), story.with_names
+    tools = node.host.directory("tools", story.run.users.database)
+    node.host.file("tools/mv", '#!/bin/sh\ncase "$*" in *.mha4rdb-new/shop\\ *) exit 1 ;; esac\nexec /bin/mv "$@"\n', mode=0o755)
+    story.with_names = ["env", "PATH=%s:%s" % (tools, os.environ["PATH"])]
+    said = story.refused(node, "--yes")
+    story.with_names = usual
+    assert node.name + " may have no usable data now" in said, said
+    owed = story.acknowledged()
+    story.mhactl(*re.search("To go back to that, run: mhactl (.*)", said)[1].split(), "--yes")
+    story.writes_go_on()
+    assert owed - story.kept and not owed - story.rows()
+
+
+@pytest.mark.full
+def test_crashed_data_with_a_table_outside_is_not_recovered_beside_the_server(make_cluster):
+    """Its redo log would be applied to the restored table."""
+    story = Backups(make_cluster(kind="mariadb", **PATIENT, **ALONE), verify_days=0)
+    node = story.cluster.begin(writer=False)
+    place = node.host.directory("elsewhere", story.run.users.database, 0o700)
+    node.server.query("CREATE TABLE shop.far (i INT) DATA DIRECTORY = '%s'" % place, timeout_s=60)
+    story.begin()
+    node.server.query("INSERT INTO shop.far VALUES (7)", timeout_s=60)
+    story.wait_archived()
+    story.cluster.wait_feature_level(5, 60)
+    config = pathlib.Path(node.server.config_file)
+    good = config.read_text()
+    node.server.configure("innodb_page_size=8192\n")  # so that no start recovers it
+    node.host.kill("database")
+    story.wait("nobody serves", lambda: not story.cluster.known_status()["serving"])
+    with test_over.Story.at(story, node, PROVING, ["restore", "--to", "latest", "--over", "--datadir", node.server.datadir]) as process:
+        config.write_text(good)
+    assert process.returncode == 0 and "but no server has started on it" in story.said, story.said
+
+    crashed, = story.wait("the status shows it", lambda: kept(story, node))
+    said = story.mhactl("restore", "--to", "kept:%d" % crashed["number"], "--over", "--yes", check=False).stderr
+    assert "can be recovered only on another host; copy %s there" % crashed["path"] in said, said
+    assert far(story.cluster.wait_primary(120).server) == [7] and os.path.isdir(crashed["path"])
+
+
+@pytest.mark.full
 def test_nothing_is_replaced_if_no_server_starts_on_the_kept_data(make_cluster):
     story = Story(make_cluster, "mariadb", **ALONE)
     node = story.cluster.primary()

@@ -133,7 +133,7 @@ class Backups:
         """The copies of the current line, by name."""
         return {copy["name"]: copy for copy in json.loads(self.mhactl("backup", "list", "-o", "json", *options).stdout)["lines"][-1]["copies"]}
 
-    def rewrite(self, path, to=None, **changes):
+    def rewrite(self, path, to=None, /, **changes):
         """Changes a record in JSON as a host with the key could, by the repository's README."""
         record = {**json.loads(pathlib.Path(path).read_text()), **changes}
         del record["signature"]
