@@ -374,3 +374,18 @@ def test_it_resumes_and_gives_way(make_cluster):
     assert int(primary.server.status_value("Com_kill")) > kills
     said = process.communicate(timeout=120)[0]
     assert process.returncode == 0, said
+
+
+def test_it_gives_way_on_postgresql(make_cluster):
+    """The check of this index would hold its table's lock for ten minutes."""
+    cluster, primary, replica = begin(make_cluster, "postgresql")
+    primary.server.query("CREATE EXTENSION amcheck", "GRANT EXECUTE ON FUNCTION bt_index_check(regclass, boolean) TO mha4rdb",
+                         "CREATE FUNCTION shop.slow(k int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(600)"
+                         " WHERE current_setting('application_name') = 'mha4rdb-verify' AND NOT pg_is_in_recovery(); RETURN k; END $$",
+                         "CREATE TABLE shop.a AS SELECT 1 AS k", "CREATE INDEX ON shop.a (shop.slow(k))")
+    wait_for("the table has arrived", lambda: replica.server.has_table("a"), 60)
+    process = start_slowly(cluster, primary)
+    wait_for("it checks the index", lambda: any(session["wait_event"] == "PgSleep" for session in primary.server.sessions()), 60)
+    primary.server.query("DROP TABLE shop.a", timeout_s=20)
+    said = process.communicate(timeout=120)[0]
+    assert process.returncode == 0, said

@@ -4,6 +4,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -538,6 +539,21 @@ def test_a_data_directory_that_is_a_mount_point_and_has_no_room(nodes):
     os.unlink(old.path("filler"))
     old.receive(new).done()
     check_rejoins(old, new)
+
+
+@full
+@mounts
+def test_wal_that_cannot_be_set_aside_is_not_given_up(forked):
+    """The disk has room, but no inode for it."""
+    old, new = forked
+    top = os.path.join(old.dir, "set-aside")
+    os.mkdir(top)
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1g,nr_inodes=3,mode=700", "tmpfs", top], check=True)
+    try:
+        assert re.search(r"/[0-9A-F]{24} cannot be written: No space left", old.receive(new).failed())
+        check_untouched(old)
+    finally:
+        subprocess.run(["umount", "-l", top], check=True)
 
 
 # ---- rate, cancel, kill ----

@@ -399,6 +399,14 @@ def test_only_a_cache_that_has_wrapped_is_searched_after_a_crash(workers):
         assert one.server.wsrep()["local_cached_downto"] == oldest
 
 
+def test_a_datadir_that_cannot_be_created_is_named(workers):
+    one, _ = workers()
+    datadir = one.host.directory("of-root", 0, 0o755) + "/unmounted/data"
+    command = [one.host.program("mha4rdb-galera"), "--agent-user", str(one.uid), "--", *one.server.command, "--datadir=" + datadir]
+    result = one.host.run_command(*as_user(one.host.run), *command, timeout=60)
+    assert result.returncode == 1 and re.search("cannot create %s/?: No such file" % re.escape(datadir), result.stderr), result
+
+
 def test_a_datadir_has_one_user(workers):
     one, _ = workers()
     one.server.start_plain("--wsrep-new-cluster")
