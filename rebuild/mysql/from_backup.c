@@ -63,9 +63,15 @@ enum error_code from_backup_start(struct receive *receive, struct error *err)
         code = replica_forget_source(own, err);
     if (code == ERR_OK)
         code = query_position(own, &now, err);
-    if (code != ERR_OK || position_contains(&now, &receive->restored.position))
+    /* Old logs whose place was not known give the server their position, though the data is the backup's. */
+    if (code != ERR_OK || position_compare(&now, &receive->restored.position) == POSITION_EQUAL)
         return code;
     if (own->mariadb && now.count > 0)
         return set_state(own, &receive->restored.position, err);
+    if (position_contains(&now, &receive->restored.position))
+        return error_set(
+            err, ERR_IO,
+            "the server claims transactions that the backup lacks, as it does if it finds its old "
+            "binary logs; run the command again, now that it can be asked where they are");
     return error_set(err, ERR_IO, "the server is not at the backup's position; see its log");
 }

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import signal
 import stat
 import subprocess
 
@@ -102,6 +103,48 @@ def test_killed_with_half_of_the_files_moved(make_cluster, kind):
     assert not cluster.harm()
 
 
+def keep_down(node):
+    """Returns what lets the server start again."""
+    config = pathlib.Path(node.server.config_file)
+    good = config.read_text()
+    node.server.configure("innodb_page_size=8192\n")
+    node.host.kill("database")
+    return lambda: config.write_text(good)
+
+
+def rebuild_unasked(backups, node, meanwhile):
+    """The server cannot be asked where its logs are, and its option file is not in a usual place. Returns the exit status and the output."""
+    process = backups.cluster.run.spawn(backups.command(node, *rebuild(node), "--datadir", node.server.datadir),
+                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert any("unpacking" in line for line in process.stdout)
+    process.send_signal(signal.SIGSTOP)
+    meanwhile()
+    process.send_signal(signal.SIGCONT)
+    said = process.communicate(timeout=120)[0]
+    return process.returncode, said
+
+
+@pytest.mark.parametrize("kind", ["mariadb", "mysql"])
+def test_old_logs_that_reach_beyond_the_backup_are_not_believed(make_cluster, kind):
+    def catch_up():
+        mend()
+        primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
+        wait_for("the old server has it", lambda: node.server.answers() and node.server.has_table("later"), 90)
+
+    cluster, backups, primary, node = begin(make_cluster, kind)
+    cluster.wait_in_sync()
+    mend = keep_down(node)
+    backups.wait_archived()
+    status, said = rebuild_unasked(backups, node, catch_up)
+    if kind == "mysql":
+        assert status == 1 and "old binary logs" in said and "run the command again" in said, said
+        backups.mhactl(*rebuild(node), node=node)
+    else:
+        assert status == 0, said
+    switch_over(cluster, primary)
+    assert node.server.has_table("later") and not cluster.harm()
+
+
 def test_a_server_that_cannot_tell_the_name_of_its_log(make_cluster):
     """It does not find the restored GTID state, and gtid_slave_pos has only the last primary's part of that."""
     cluster = make_cluster(kind="mariadb", rejoin="manual")
@@ -111,19 +154,12 @@ def test_a_server_that_cannot_tell_the_name_of_its_log(make_cluster):
     backups.begin()
     switch_over(cluster, node)
     own, = (item for item in node.server.variable("gtid_binlog_state").split(",") if item.split("-")[1] == str(node.server.server_id))
-    config = pathlib.Path(node.server.config_file)
-    good = config.read_text()
-    node.server.configure("innodb_page_size=8192\n")  # so that it stays down
-    node.host.kill("database")
+    mend = keep_down(node)
     primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
     backups.wait_archived()
     assert "name that with --datadir" in refused(backups, node)
-    process = cluster.run.spawn(backups.command(node, *rebuild(node), "--datadir", node.server.datadir),
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    assert any("unpacking" in line for line in process.stdout)
-    config.write_text(good)
-    said = process.communicate(timeout=90)[0]
-    assert process.returncode == 0, said
+    status, said = rebuild_unasked(backups, node, mend)
+    assert status == 0, said
     assert own in node.server.variable("gtid_binlog_state").split(",")
     switch_over(cluster, primary)
     assert node.server.has_table("later") and not cluster.harm()
