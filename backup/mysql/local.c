@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "backup/mysql/copy.h"
 #include "backup/mysql/kept.h"
 #include "backup/mysql/table.h"
 #include "db/mysql/query.h"
@@ -35,8 +36,23 @@ static enum error_code ask_for_places(const struct db_settings *settings, struct
     return code;
 }
 
+static enum error_code settle_state(const struct db_settings *settings, char *state, struct error *err)
+{
+    struct query own;
+    enum error_code code;
+
+    for (char *end = state; (end = strchr(end, '\n'));)
+        *end = end[1] ? ',' : '\0';
+    TRY(query_connect_own(&own, settings, READ_S, err));
+    code = query_settle_binlog(&own, state, err);
+    query_close(&own);
+    return code;
+}
+
 const struct local_kind local_mariadb = {.script = "mariadb-receive",
                                          .ask = ask_for_places,
+                                         .state_file = COPY_STATE_FILE,
+                                         .settle = settle_state,
                                          .table = &table_mysqld,
                                          .key = "ib_logfile0",
                                          .shelf = ".mha4rdb-kept",

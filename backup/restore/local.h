@@ -31,6 +31,10 @@ struct local_kind {
     bool has_launcher;  /* which locks the data directory while it runs */
     /* With the agent's account. ERR_IO: the server is down, or still starting. */
     enum error_code (*ask)(const struct db_settings *settings, struct local_places *out, struct error *err);
+    /* MariaDB's GTID state is a file of the restored directory, which the server reads only if it is named after
+     * its binary log and no old log is left. `settle` gives its text to a running server. NULL: no such file. */
+    const char *state_file;
+    enum error_code (*settle)(const struct db_settings *settings, char *state, struct error *err);
     const struct table_kind *table; /* table_job.h */
 
     /* ---- keeping the old data ---- */

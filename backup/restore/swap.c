@@ -309,12 +309,25 @@ enum error_code swap_check(const struct swap *swap, struct error *err)
     return run_script(swap, "check", err);
 }
 
+static enum error_code keep_state(struct swap *swap, struct error *err)
+{
+    const char *name = swap->command->kind->local->state_file;
+    struct command_user server = {0};
+
+    text_free(&swap->state);
+    if (!name || swap->places.binlog_base[0] || access(SPRINTF("%s/%s", swap->staged, name), F_OK) != 0)
+        return ERR_OK;
+    TRY(restore_find_server_user(swap->command, &server, err));
+    return foreign_read(SPRINTF("%s/%s", swap->staged, name), server.uid, &swap->state, err);
+}
+
 enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err)
 {
     enum error_code code;
     int datadir = -1;
 
     task_phase("replacing the server's files", 0);
+    TRY(keep_state(swap, err));
     if (has_launcher(swap))
         TRY(lock_datadir(swap, "mha4rdb-galera", &datadir, err));
     code = run_script(swap, as_replica ? "replica" : "new", err);
@@ -330,6 +343,7 @@ void swap_close(struct swap *swap)
 {
     struct error ignored;
 
+    text_free(&swap->state);
     if (swap->lock < 0)
         return;
     task_clean_up();
@@ -380,6 +394,13 @@ enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err)
     return run_script(swap, "down", err);
 }
 
+static enum error_code settle_state(void *context, struct error *err)
+{
+    const struct swap *swap = context;
+
+    return swap->command->kind->local->settle(&swap->command->settings.database, swap->state.data, err);
+}
+
 enum error_code swap_start(struct swap *swap, struct error *err)
 {
     const struct backup_settings *settings = &swap->command->settings;
@@ -406,7 +427,11 @@ enum error_code swap_start(struct swap *swap, struct error *err)
     if (strcmp(now.datadir, swap->places.datadir) != 0)
         return error_set(err, ERR_REFUSED, "the server runs in %s, not in %s", now.datadir,
                          swap->places.datadir);
-    return ERR_OK;
+    if (!swap->state.data)
+        return ERR_OK;
+    return settings->database.password_file[0]
+               ? settle_state(swap, err)
+               : command_work_as(command_service_user(swap->command), settle_state, swap, err);
 }
 
 enum error_code swap_release(const struct swap *swap, struct error *err)

@@ -12,6 +12,7 @@
 
 #include "backup/base/command.h"
 #include "backup/restore/local.h"
+#include "common/base/text.h"
 
 struct swap {
     const struct command *command;
@@ -19,6 +20,7 @@ struct swap {
     char staged[BACKUP_PATH_BYTES + 16]; /* DATADIR/.mha4rdb-new */
     int lock;                            /* no other restore or rebuild works in DATADIR */
     bool was_unfinished;                 /* the marker was there before swap_stop */
+    struct text state;                   /* local_kind.state_file, if the server may not find it */
 };
 
 /* Finds the data directory (from the server, --datadir or an earlier attempt), locks it, and checks that its

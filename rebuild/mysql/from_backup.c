@@ -35,15 +35,15 @@ enum error_code from_backup_check(struct receive *receive, struct query *primary
     return ERR_OK;
 }
 
-/* For a server that has not found the restored state, because the name of its log was not known. */
+/* If the place of its logs was not known, the server has not found the restored state, and may have found old logs.
+ * query_position would not show those that end too early, and replicas would skip the hole. */
 static enum error_code set_state(struct query *own, const struct position *position, struct error *err)
 {
     char text[QUERY_TEXT_BYTES / 4];
 
     if (!position_format(position, text, sizeof text))
         return error_set(err, ERR_INVALID, "the backup's position is too long");
-    TRY(query_run(own, err, "RESET MASTER"));
-    return query_run(own, err, "SET GLOBAL gtid_binlog_state = '%s'", text);
+    return query_settle_binlog(own, text, err);
 }
 
 enum error_code from_backup_start(struct receive *receive, struct error *err)
@@ -63,15 +63,16 @@ enum error_code from_backup_start(struct receive *receive, struct error *err)
         code = replica_forget_source(own, err);
     if (code == ERR_OK)
         code = query_position(own, &now, err);
-    /* Old logs whose place was not known give the server their position, though the data is the backup's. */
-    if (code != ERR_OK || position_compare(&now, &receive->restored.position) == POSITION_EQUAL)
+    if (code != ERR_OK)
         return code;
     if (own->mariadb && now.count > 0)
         return set_state(own, &receive->restored.position, err);
-    if (position_contains(&now, &receive->restored.position))
+    if (!position_contains(&now, &receive->restored.position))
+        return error_set(err, ERR_IO, "the server is not at the backup's position; see its log");
+    if (!position_contains(&receive->restored.position, &now))
         return error_set(
             err, ERR_IO,
             "the server claims transactions that the backup lacks, as it does if it finds its old "
-            "binary logs; run the command again, now that it can be asked where they are");
-    return error_set(err, ERR_IO, "the server is not at the backup's position; see its log");
+            "binary logs, so it will be rebuilt from a donor; see mhactl status");
+    return ERR_OK;
 }

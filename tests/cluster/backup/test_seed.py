@@ -48,7 +48,7 @@ def begin(make_cluster, kind):
 def switch_over(cluster, old):
     cluster.wait_in_sync()
     result = cluster.mhactl("switchover", node=old)
-    assert result.returncode == 0, result.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
     cluster.wait_primary(but=old)
     cluster.wait_in_sync()
 
@@ -112,9 +112,9 @@ def keep_down(node):
     return lambda: config.write_text(good)
 
 
-def rebuild_unasked(backups, node, meanwhile):
+def run_unasked(backups, node, meanwhile, *command):
     """The server cannot be asked where its logs are, and its option file is not in a usual place. Returns the exit status and the output."""
-    process = backups.cluster.run.spawn(backups.command(node, *rebuild(node), "--datadir", node.server.datadir),
+    process = backups.cluster.run.spawn(backups.command(node, *command, "--datadir", node.server.datadir),
                                         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert any("unpacking" in line for line in process.stdout)
     process.send_signal(signal.SIGSTOP)
@@ -135,14 +135,56 @@ def test_old_logs_that_reach_beyond_the_backup_are_not_believed(make_cluster, ki
     cluster.wait_in_sync()
     mend = keep_down(node)
     backups.wait_archived()
-    status, said = rebuild_unasked(backups, node, catch_up)
+    status, said = run_unasked(backups, node, catch_up, *rebuild(node))
     if kind == "mysql":
-        assert status == 1 and "old binary logs" in said and "run the command again" in said, said
-        backups.mhactl(*rebuild(node), node=node)
+        assert status == 1 and "old binary logs" in said and "from a donor" in said, said
+        cluster.wait_in_sync(120)
     else:
         assert status == 0, said
     switch_over(cluster, primary)
     assert node.server.has_table("later") and not cluster.harm()
+
+
+def test_old_logs_that_end_before_the_backup_are_not_continued(make_cluster):
+    """MariaDB's replicas would skip the hole."""
+    cluster, backups, primary, node = begin(make_cluster, "mariadb")
+    cluster.wait_in_sync()
+    node.server.query(*["FLUSH LOCAL BINARY LOGS"] * 5)  # a new log does not get that far
+    old = node.server.binlogs()[-1]
+    mend = keep_down(node)
+    primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
+    backups.wait_archived()
+    since = len(node.host.log("agent"))
+    process = cluster.run.spawn(backups.command(node, *rebuild(node), "--datadir", node.server.datadir),
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert any("leave the sync set" in line for line in process.stdout)
+    wait_for("it is set aside, so it cannot catch up", lambda: "rebuil" in node.host.log("agent")[since:], 30, 0.002)
+    mend()
+    said = process.communicate(timeout=120)[0]
+    assert process.returncode == 0, said
+    assert old not in node.server.binlogs()
+    switch_over(cluster, primary)
+    assert node.server.has_table("later") and not cluster.harm()
+
+
+@pytest.mark.separate_users
+def test_old_logs_are_not_believed_after_a_restore_over_the_cluster(make_cluster):
+    cluster, backups, primary, node = begin(make_cluster, "mariadb")
+    cluster.stop_writer()
+    primary.server.query("CREATE TABLE shop.earlier (i INT)", timeout_s=60)
+    target = backups.moment()
+    wait_for("that second is over", lambda: backups.now() > target.timestamp() + 1)
+    primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
+    cluster.wait_feature_level(5, 60)
+    mend = keep_down(node)
+    backups.wait_archived()
+    status, said = run_unasked(backups, node, mend, "restore", "--to", target.isoformat(), "--over", "--yes", "--no-undo")
+    assert status == 0, said
+    cluster.wait_in_sync(90)
+    node.server.query("CREATE TABLE shop.last (i INT)", timeout_s=60)
+    backups.wait("the new line's copy, whose lock keeps a switchover off", lambda: backups.files("line-0002-*/copy/*/manifest.json"))
+    switch_over(cluster, node)
+    assert [primary.server.has_table(name) for name in ("earlier", "later", "last")] == [True, False, True]
 
 
 def test_a_server_that_cannot_tell_the_name_of_its_log(make_cluster):
@@ -158,7 +200,7 @@ def test_a_server_that_cannot_tell_the_name_of_its_log(make_cluster):
     primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
     backups.wait_archived()
     assert "name that with --datadir" in refused(backups, node)
-    status, said = rebuild_unasked(backups, node, mend)
+    status, said = run_unasked(backups, node, mend, *rebuild(node))
     assert status == 0, said
     assert own in node.server.variable("gtid_binlog_state").split(",")
     switch_over(cluster, primary)
@@ -201,6 +243,6 @@ def test_the_primary_has_discarded_the_log_since(make_cluster, kind):
     os.mknod(stale, stat.S_IFSOCK | 0o600)
     os.chown(stale, cluster.run.users.agent, -1)
     result = cluster.mhactl("rebuild", "--node", node.name, "--watch", node=primary, timeout_s=240)
-    assert result.returncode == 0, result.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
     cluster.wait_in_sync()
     assert not cluster.harm()
