@@ -79,3 +79,31 @@ def test_backups(hosts, server, tmp_path, monkeypatch):
     for host in (db1, db2):
         assert not host.try_("pgrep", "mha4rdb-backup").stdout and host.read(KEY) == key
         assert not host.shell("find /etc/systemd -name 'mha4rdb-backup*'; systemctl list-sockets -q 'mha4rdb-copy*'")
+
+
+@pytest.mark.parametrize("server", ["mariadb"])
+def test_an_agent_without_a_password_and_a_server_that_is_down(hosts, server, tmp_path, monkeypatch):
+    """Root runs the restore, but the server knows the agent's account by its system user."""
+    tmp_path.chmod(0o755)
+    monkeypatch.setattr(Host, "nspawn_options", "--bind=%s:%s" % (tmp_path, REPOSITORY))
+    db1, db2, _arb = hosts.cluster(server)
+    hosts.stop_application()
+    db1.sql("ALTER USER mha4rdb@localhost IDENTIFIED VIA unix_socket")
+    for host in (db1, db2):
+        host.shell("apt-get install -q -y zstd age; sed -i '/^ *password_file/d' /etc/mha4rdb/agent.conf; systemctl restart mha4rdb-agent")
+        hosts.wait_redundant()
+    said = db1.shell("mhactl backup init " + REPOSITORY)
+    db2.write("/root/backup.key", db1.read(KEY))
+    db2.shell("cd; " + re.search("mhactl backup init .*", said)[0])
+    wait_backup(hosts, "copied")
+    primary = hosts.primary()
+    replica = db2 if primary is db1 else db1
+    primary.sql("CREATE TABLE item (k INT PRIMARY KEY); INSERT INTO item VALUES (7); DROP TABLE item", "shop")
+    wait_archived(hosts)
+    target = re.findall(r"before:\S+", primary.shell("mhactl backup find --since 2h --table shop.item"))[-1]
+
+    replica.shell("systemctl mask --now --runtime mariadb")
+    print(replica.shell("set -o pipefail; mhactl restore --to %s --over --yes --no-undo --datadir /var/lib/mysql 2>&1 | while read -r line; do echo $line; "
+                        "case $line in unpacking*) systemctl unmask --runtime mariadb ;; esac; done" % target))
+    assert hosts.wait_redundant() is replica
+    assert [host.sql("SELECT k FROM item", "shop") for host in (db1, db2)] == ["7", "7"]

@@ -20,7 +20,8 @@ static unsigned locks, waits, complaints;
 extern struct plugin _maria_plugin_declarations_[];
 
 instrument_function **PSI_server = table;
-struct server_mutex LOCK_after_binlog_sync, LOCK_commit_ordered;
+/* The guard checks their size, to which clang's ASan would add in an ordinary section. */
+__attribute__((section("unpadded"))) struct server_mutex LOCK_after_binlog_sync, LOCK_commit_ordered;
 struct semi_sync {
     int unused;
 } repl_semisync_master;
