@@ -103,7 +103,8 @@ def test_an_agent_without_a_password_and_a_server_that_is_down(hosts, server, tm
     target = re.findall(r"before:\S+", primary.shell("mhactl backup find --since 2h --table shop.item"))[-1]
 
     replica.shell("systemctl mask --now --runtime mariadb")
-    print(replica.shell("set -o pipefail; mhactl restore --to %s --over --yes --no-undo --datadir /var/lib/mysql 2>&1 | while read -r line; do echo $line; "
-                        "case $line in unpacking*) systemctl unmask --runtime mariadb ;; esac; done" % target))
+    unmask = "while read -r line; do echo $line; case $line in unpacking*) systemctl unmask --runtime mariadb ;; esac; done"
+    restore = "mhactl restore --to %s --over --yes --no-undo --datadir /var/lib/mysql" % target
+    print(replica.do("bash", "-o", "pipefail", "-c", restore + " 2>&1 | " + unmask))
     assert hosts.wait_redundant() is replica
     assert [host.sql("SELECT k FROM item", "shop") for host in (db1, db2)] == ["7", "7"]
