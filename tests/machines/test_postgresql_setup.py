@@ -78,6 +78,8 @@ def test_a_pair_is_taken_over_and_upgraded(hosts):
     db1.write(db1.configuration + "/postgresql.conf", "listen_addresses = '*'\r\nsynchronous_standby_names = '*'", "a")
     db1.shell("systemctl restart " + db1.unit)
     data = db2.sql("SHOW data_directory")
+    # Setup restarts the primary, and the standby has not connected again when it joins.
+    db2.write(db2.configuration + "/postgresql.conf", "wal_retrieve_retry_interval = 1min", "a")
     db2.shell(f"""systemctl stop {db2.unit}; rm -r {data}
         runuser -u postgres -- pg_basebackup -h db1 -D {data} -R -C -S old -c fast -N; systemctl start {db2.unit}""")
     inode = db2.shell(f"stat -c %i {data}/global")

@@ -31,8 +31,9 @@
 static const char questions[] = IDENTITY
     "SELECT 'server standby', 1 WHERE pg_is_in_recovery();\n"
     "SELECT 'server standbys', count(*) FROM pg_stat_replication;\n"
-    "SELECT 'server slot', slot_name FROM pg_stat_wal_receiver WHERE slot_name !~ "
-    "'^(mha4rdb|pg_walreceiver)_';\n"
+    /* Not from its receiver, which is gone for some seconds after setup has restarted the primary. */
+    "SELECT 'server slot', slot FROM current_setting('primary_slot_name') AS slot"
+    " WHERE pg_is_in_recovery() AND slot !~ '^(mha4rdb_|$)';\n"
     "SELECT 'server unlimited slots', 1 FROM pg_replication_slots"
     " WHERE current_setting('max_slot_wal_keep_size') = '-1';\n"
     "SELECT 'server schema', 1 FROM pg_namespace WHERE nspname = 'mha4rdb';\n"
