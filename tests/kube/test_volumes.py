@@ -160,3 +160,12 @@ def test_a_replicas_files_are_damaged(space):
     space.delete("persistentvolumeclaims", "data-" + replica)
     db.delete_pods(replica)
     db.verify()
+
+
+def test_a_volume_that_cannot_be_locked_is_not_used(space):
+    db = space.start("mariadb", replicas=1)
+    db.client.stop()
+    db.exec("shop-0", "chmod", "0", "/data/lock")
+    db.kill("shop-0")
+    db.wait_condition("Ready", "False", "cannot lock the volume: Permission denied; check its owner and spec.podSecurityContext", 90)
+    assert not db.gate(db.address("shop-0"), "/primary")
