@@ -127,13 +127,13 @@ def run_unasked(backups, node, meanwhile, *command):
 @pytest.mark.parametrize("kind", ["mariadb", "mysql"])
 def test_old_logs_that_reach_beyond_the_backup_are_not_believed(make_cluster, kind):
     def catch_up():
-        mend()
+        let_start()
         primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
         wait_for("the old server has it", lambda: node.server.answers() and node.server.has_table("later"), 90)
 
     cluster, backups, primary, node = begin(make_cluster, kind)
     cluster.wait_in_sync()
-    mend = keep_down(node)
+    let_start = keep_down(node)
     backups.wait_archived()
     status, said = run_unasked(backups, node, catch_up, *rebuild(node))
     if kind == "mysql":
@@ -151,7 +151,7 @@ def test_old_logs_that_end_before_the_backup_are_not_continued(make_cluster):
     cluster.wait_in_sync()
     node.server.query(*["FLUSH LOCAL BINARY LOGS"] * 5)  # a new log does not get that far
     old = node.server.binlogs()[-1]
-    mend = keep_down(node)
+    let_start = keep_down(node)
     primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
     backups.wait_archived()
     since = len(node.host.log("agent"))
@@ -159,7 +159,7 @@ def test_old_logs_that_end_before_the_backup_are_not_continued(make_cluster):
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     assert any("leave the sync set" in line for line in process.stdout)
     wait_for("it is set aside, so it cannot catch up", lambda: "rebuil" in node.host.log("agent")[since:], 30, 0.002)
-    mend()
+    let_start()
     said = process.communicate(timeout=120)[0]
     assert process.returncode == 0, said
     assert old not in node.server.binlogs()
@@ -176,9 +176,9 @@ def test_old_logs_are_not_believed_after_a_restore_over_the_cluster(make_cluster
     wait_for("that second is over", lambda: backups.now() > target.timestamp() + 1)
     primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
     cluster.wait_feature_level(5, 60)
-    mend = keep_down(node)
+    let_start = keep_down(node)
     backups.wait_archived()
-    status, said = run_unasked(backups, node, mend, "restore", "--to", target.isoformat(), "--over", "--yes", "--no-undo")
+    status, said = run_unasked(backups, node, let_start, "restore", "--to", target.isoformat(), "--over", "--yes", "--no-undo")
     assert status == 0, said
     cluster.wait_in_sync(90)
     node.server.query("CREATE TABLE shop.last (i INT)", timeout_s=60)
@@ -196,11 +196,11 @@ def test_a_server_that_cannot_tell_the_name_of_its_log(make_cluster):
     backups.begin()
     switch_over(cluster, node)
     own, = (item for item in node.server.variable("gtid_binlog_state").split(",") if item.split("-")[1] == str(node.server.server_id))
-    mend = keep_down(node)
+    let_start = keep_down(node)
     primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
     backups.wait_archived()
     assert "name that with --datadir" in refused(backups, node)
-    status, said = run_unasked(backups, node, mend, *rebuild(node))
+    status, said = run_unasked(backups, node, let_start, *rebuild(node))
     assert status == 0, said
     assert own in node.server.variable("gtid_binlog_state").split(",")
     switch_over(cluster, primary)

@@ -10,6 +10,7 @@ import pytest
 
 import steps
 import test_over
+import test_seed
 from bed import rows
 from bed.backup import Backups
 from test_over import REPLACING, STARTING, STOPPING, kill_all, undo
@@ -197,13 +198,10 @@ def test_crashed_data_with_a_table_outside_is_not_recovered_beside_the_server(ma
     node.server.query("INSERT INTO shop.far VALUES (7)", timeout_s=60)
     story.wait_archived()
     story.cluster.wait_feature_level(5, 60)
-    config = pathlib.Path(node.server.config_file)
-    good = config.read_text()
-    node.server.configure("innodb_page_size=8192\n")  # so that no start recovers it
-    node.host.kill("database")
+    let_start = test_seed.keep_down(node)  # so that no start recovers it
     story.wait("nobody serves", lambda: not story.cluster.known_status()["serving"])
     with test_over.Story.at(story, node, PROVING, ["restore", "--to", "latest", "--over", "--datadir", node.server.datadir]) as process:
-        config.write_text(good)
+        let_start()
     assert process.returncode == 0 and "but no server has started on it" in story.said, story.said
 
     crashed, = story.wait("the status shows it", lambda: kept(story, node))
