@@ -160,13 +160,12 @@ def retired_words() -> list[str]:
 
 # The files that put quotes around a %s, and why common/base/quote.h does not serve them.
 QUOTERS = {
-    **dict.fromkeys(("backup/mysql/replay.c", "rebuild/mysql/copy_mariadb.c", "rebuild/mysql/save_log.c"),
+    **dict.fromkeys(("backup/mysql/replay.c", "db/mysql/query.c", "rebuild/mysql/copy_mariadb.c", "rebuild/mysql/save_log.c"),
                     "positions that position_format has written, which can be longer than QUOTED takes"),
     **dict.fromkeys(("client/setup/carry/settings.c", "db/opengauss/gauss_check.c", "db/postgres/check_settings.c"), "prose"),
     "backup/mysql/needs.c": "it looks a word up in a list",
     "client/ctl/ctl_completion.c": "our own verbs and options",
     "client/setup/from_backup.c": "it compares with what an earlier attempt has noted",
-    "db/mysql/query.c": "a position that position_parse has accepted, which can be longer than QUOTED takes",
     "db/opengauss/gauss_rule.c": "the server's own time",
     "rebuild/mysql/reader.c": "hexadecimal digits",
 }

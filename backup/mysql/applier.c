@@ -129,7 +129,7 @@ enum error_code applier_check_position(const struct applier *applier, struct err
 
     TRY(read_applied(applier->scratch, text, err));
     if (position_parse(text, &now) &&
-        (applier->scratch->mariadb ? numbers_level(&now, applier->until)
+        (applier->scratch->mariadb ? position_is_level(&now, applier->until)
                                    : position_compare(&now, applier->until) == POSITION_EQUAL))
         return ERR_OK;
     return position_error(applier, text, err);
@@ -209,7 +209,7 @@ enum error_code applier_look(struct applier *applier, struct error *err)
         return ERR_OK;
     TRY(read_applied(applier->scratch, text, err));
     /* MySQL's copy can be ahead of the first batches. */
-    if (position_parse(text, &now) && (applier->scratch->mariadb ? numbers_level(&now, &applier->goal)
+    if (position_parse(text, &now) && (applier->scratch->mariadb ? position_is_level(&now, &applier->goal)
                                                                  : position_contains(&now, &applier->goal))) {
         show_progress(applier, applier->bytes);
         applier->busy = false;

@@ -38,13 +38,16 @@ static enum error_code ask_for_places(const struct db_settings *settings, struct
 
 static enum error_code settle_state(const struct db_settings *settings, char *state, struct error *err)
 {
+    struct position restored;
     struct query own;
     enum error_code code;
 
     for (char *end = state; (end = strchr(end, '\n'));)
         *end = end[1] ? ',' : '\0';
+    if (!position_parse(state, &restored))
+        return error_set(err, ERR_INVALID, "the restored GTID state cannot be read: %.200s", state);
     TRY(query_connect_own(&own, settings, READ_S, err));
-    code = query_settle_binlog(&own, state, err);
+    code = query_settle_binlog(&own, &restored, err);
     query_close(&own);
     return code;
 }

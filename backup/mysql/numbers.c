@@ -1,6 +1,6 @@
 #include "backup/mysql/numbers.h"
 
-#include <inttypes.h>
+#include <string.h>
 #include <sys/param.h>
 
 static const struct position_item *last_of(const struct position *state, uint32_t domain)
@@ -25,19 +25,6 @@ void numbers_newest(const struct position *state, struct position *out)
     for (unsigned i = 0; i < state->count; i++)
         if (is_last(state, i))
             out->items[out->count++] = state->items[i];
-}
-
-static bool reaches_position(const struct position *a, const struct position *b)
-{
-    for (unsigned i = 0; i < b->count; i++)
-        if (last_of(a, b->items[i].domain)->sequence < b->items[i].sequence)
-            return false;
-    return true;
-}
-
-bool numbers_level(const struct position *a, const struct position *b)
-{
-    return reaches_position(a, b) && reaches_position(b, a);
 }
 
 void numbers_held(const struct position *copied, const struct position *until, struct position *out)
@@ -79,11 +66,11 @@ bool numbers_jump(struct position *state, const struct position *ends, size_t en
 
 void numbers_write_state(const struct position *state, struct text *out)
 {
-    for (int pass = 0; pass < 2; pass++)
-        for (unsigned i = 0; i < state->count; i++)
-            if (is_last(state, i) == (pass == 1))
-                text_add(out, "%" PRIu32 "-%" PRIu32 "-%" PRIu64 "\n", state->items[i].domain,
-                         state->items[i].server, state->items[i].sequence);
+    char list[POSITION_ITEMS_MAX * sizeof "4294967295-4294967295-18446744073709551615"], *rest;
+
+    position_format_state(state, list, sizeof list);
+    for (char *item = strtok_r(list, ",", &rest); item; item = strtok_r(NULL, ",", &rest))
+        text_add(out, "%s\n", item);
 }
 
 uint32_t numbers_unused_server(const struct position *state)

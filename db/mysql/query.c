@@ -271,16 +271,23 @@ enum error_code query_position(struct query *sql, struct position *out, struct e
     return ERR_OK;
 }
 
-enum error_code query_settle_binlog(struct query *sql, const char *state, struct error *err)
+enum error_code query_reset_binlog(struct query *sql, const struct position *state, struct error *err)
+{
+    char text[QUERY_TEXT_BYTES / 2];
+
+    if (!position_format_state(state, text, sizeof text))
+        return error_set(err, ERR_INVALID, "%s: its new GTID state is too long", sql->who);
+    TRY(query_run(sql, err, "RESET MASTER"));
+    return query_run(sql, err, "SET GLOBAL gtid_binlog_state = '%s'", text);
+}
+
+enum error_code query_settle_binlog(struct query *sql, const struct position *state, struct error *err)
 {
     char text[QUERY_TEXT_BYTES];
-    struct position wanted, found;
+    struct position found;
 
-    if (!position_parse(state, &wanted))
-        return error_set(err, ERR_INVALID, "the restored GTID state cannot be read: %.200s", state);
     TRY(query_text(sql, text, sizeof text, err, "SELECT @@global.gtid_binlog_state"));
-    if (position_parse(text, &found) && position_compare(&found, &wanted) == POSITION_EQUAL)
+    if (position_parse(text, &found) && position_compare(&found, state) == POSITION_EQUAL)
         return ERR_OK;
-    TRY(query_run(sql, err, "RESET MASTER"));
-    return query_run(sql, err, "SET GLOBAL gtid_binlog_state = '%s'", state);
+    return query_reset_binlog(sql, state, err);
 }

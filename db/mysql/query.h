@@ -59,7 +59,9 @@ bool query_quote(struct query *sql, const char *text, char *out, size_t size);
 
 /* What it holds: MariaDB, its own log's state and what it applied; MySQL, gtid_executed. */
 enum error_code query_position(struct query *sql, struct position *out, struct error *err);
-/* MariaDB. Unless gtid_binlog_state is `state` already, deletes the binary logs and sets it. */
-enum error_code query_settle_binlog(struct query *sql, const char *state, struct error *err);
+/* MariaDB. Deletes the binary logs, and sets gtid_binlog_state. */
+enum error_code query_reset_binlog(struct query *sql, const struct position *state, struct error *err);
+/* The same, unless it is `state` already. */
+enum error_code query_settle_binlog(struct query *sql, const struct position *state, struct error *err);
 
 #endif

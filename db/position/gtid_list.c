@@ -1,6 +1,7 @@
 /* MariaDB's positions. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "db/position/kinds.h"
@@ -68,12 +69,51 @@ bool position_contains_gtid_list(const struct position *a, const struct position
     return true;
 }
 
+static bool reaches_each_domain(const struct position *a, const struct position *b)
+{
+    for (unsigned j = 0; j < b->count; j++) {
+        bool reached = b->items[j].sequence == 0;
+
+        for (unsigned i = 0; !reached && i < a->count; i++)
+            reached =
+                a->items[i].domain == b->items[j].domain && a->items[i].sequence >= b->items[j].sequence;
+        if (!reached)
+            return false;
+    }
+    return true;
+}
+
+bool position_is_level(const struct position *a, const struct position *b)
+{
+    return reaches_each_domain(a, b) && reaches_each_domain(b, a);
+}
+
 bool position_merge_gtid_list(struct position *into, const struct position *from)
 {
     for (unsigned i = 0; i < from->count; i++)
         if (!add_item(into, &from->items[i]))
             return false;
     return true;
+}
+
+/* Of two servers with one number, the first counts as the newest, as everywhere. */
+static int logged_order(const void *left, const void *right)
+{
+    const struct position_item *a = left, *b = right;
+
+    if (a->domain != b->domain)
+        return item_order(a, b);
+    if (a->sequence != b->sequence)
+        return a->sequence < b->sequence ? -1 : 1;
+    return item_order(b, a);
+}
+
+bool position_format_state(const struct position *state, char *text, size_t size)
+{
+    struct position logged = *state;
+
+    qsort(logged.items, logged.count, sizeof *logged.items, logged_order);
+    return position_format(&logged, text, size);
 }
 
 int position_print_gtid_list(const struct position *position, unsigned i, char *text, size_t size)

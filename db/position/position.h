@@ -74,6 +74,8 @@ bool position_contains(const struct position *a, const struct position *b);
 /* Whether `end` has come as far as the transaction `id`, of the same kind. A GTID list goes by the domain's one
  * sequence, whichever server wrote that number; for the others this is position_contains(). */
 bool position_has_passed(const struct position *end, const struct position *id);
+/* Whether two GTID lists end at the same number in every domain. */
+bool position_is_level(const struct position *a, const struct position *b);
 /* The union of both. false: too many items, different kinds, or histories that diverge. */
 bool position_merge(struct position *into, const struct position *from);
 /* Keeps only what `with` holds too: nothing of different kinds or of timelines that diverge, and of a set as
@@ -81,6 +83,10 @@ bool position_merge(struct position *into, const struct position *from);
 void position_intersect(struct position *into, const struct position *with);
 /* Canonical text; false when it does not fit. */
 bool position_format(const struct position *position, char *text, size_t size);
+/* A GTID list as MariaDB must be given its gtid_binlog_state: each domain in the order of its sequence. The
+ * server takes a domain's last item for its last transaction, and would send a replica that stands there only
+ * what comes after the whole state. false when it does not fit. */
+bool position_format_state(const struct position *state, char *text, size_t size);
 /* What `part` has and `whole` lacks, for people. */
 struct position_missing {
     bool some;

@@ -136,11 +136,9 @@ static enum error_code set_position(struct receive *receive, const struct stream
     struct query *own = receive->own;
 
     TRY(ask_donor_with_retries(receive, taker, &at, &after, err));
-    if (!errant_state_at(&receive->theirs, &after, &at, &state) ||
-        !position_format(&state, text, sizeof text))
+    if (!errant_state_at(&receive->theirs, &after, &at, &state))
         return error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", taker->position);
-    TRY(query_run(own, err, "RESET MASTER"));
-    TRY(query_run(own, err, "SET GLOBAL gtid_binlog_state = '%s'", text));
+    TRY(query_reset_binlog(own, &state, err));
     if (!position_format(&at, text, sizeof text))
         return error_set(err, ERR_INVALID, "the copy's position is too long");
     return query_run(own, err, "SET GLOBAL gtid_slave_pos = '%s'", text);

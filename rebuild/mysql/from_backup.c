@@ -36,14 +36,20 @@ enum error_code from_backup_check(struct receive *receive, struct query *primary
 }
 
 /* If the place of its logs was not known, the server has not found the restored state, and may have found old logs.
- * query_position would not show those that end too early, and replicas would skip the hole. */
+ * query_position would not show those that end too early, and replicas would skip the hole. gtid_slave_pos is
+ * in a table, so it tells which data this is. */
 static enum error_code set_state(struct query *own, const struct position *position, struct error *err)
 {
-    char text[QUERY_TEXT_BYTES / 4];
+    char text[QUERY_TEXT_BYTES];
+    struct position applied;
 
-    if (!position_format(position, text, sizeof text))
-        return error_set(err, ERR_INVALID, "the backup's position is too long");
-    return query_settle_binlog(own, text, err);
+    TRY(query_text(own, text, sizeof text, err, "SELECT @@global.gtid_slave_pos"));
+    if (!position_parse(text, &applied) || !position_is_level(&applied, position))
+        return error_set(
+            err, ERR_IO,
+            "the server did not start on the restored data, as happens if --datadir names another "
+            "directory, so it will be rebuilt from a donor; see mhactl status");
+    return query_settle_binlog(own, position, err);
 }
 
 enum error_code from_backup_start(struct receive *receive, struct error *err)

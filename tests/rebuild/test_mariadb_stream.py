@@ -405,6 +405,26 @@ def test_the_state_of_each_writer_comes_along(make_node):
     assert sorted(third.position().split(",")) == sorted(second.position().split(","))
 
 
+@pytest.mark.kinds("mariadb")
+def test_a_copy_does_not_serve_one_that_ends_before_it(make_node):
+    """The server takes the last item of its GTID state for the last transaction. Here the earlier writer has the higher server_id."""
+    later, earlier, copy = make_node(1), make_node(2), make_node(3)
+    earlier.open()
+    fill(earlier, 1)
+    later.follow(earlier)
+    later.caught_up(earlier)
+    later.stop_following()
+    earlier.close()
+    diverge(later)
+    copy.receive(later).done()
+    with earlier.server.root() as c:
+        c.execute("SET GLOBAL gtid_slave_pos = @@gtid_binlog_pos")
+    earlier.follow(copy)
+    with pytest.raises(AssertionError, match="1236"):
+        earlier.caught_up(copy, 10)
+    assert copy.server.value("@@gtid_binlog_pos") == later.server.value("@@gtid_binlog_pos")
+
+
 # ---- behind a socket of the service manager's ----
 
 @contextlib.contextmanager

@@ -28,9 +28,9 @@ static void test_a_copy_holds_all_up_to_its_last_number(void)
     CU_ASSERT(is(&out, "0-11-70,0-12-70,0-13-5"));
     numbers_newest(&until, &out);
     CU_ASSERT(is(&out, "0-11-90,3-11-2"));
-    CU_ASSERT(numbers_level(&out, &until));
+    CU_ASSERT(position_is_level(&out, &until));
     out.count--;
-    CU_ASSERT(!numbers_level(&out, &until) && !numbers_level(&until, &out));
+    CU_ASSERT(!position_is_level(&out, &until) && !position_is_level(&until, &out));
 }
 
 static void test_the_jump_passes_every_end_and_holds_none(void)

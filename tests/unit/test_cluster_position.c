@@ -76,6 +76,15 @@ static void test_list_text(void)
     expect_merged("0-2-8,0-1-9", "0-1-3,7-7-7", "0-1-9,0-2-8,7-7-7");
 }
 
+static void test_state_text(void)
+{
+    struct position state = parsed("0-1-28,0-2-25,0-3-26,1-1-4,1-2-9,2-5-7,2-6-7");
+    char text[256];
+
+    CU_ASSERT_TRUE(position_format_state(&state, text, sizeof text));
+    CU_ASSERT_STRING_EQUAL(text, "0-2-25,0-3-26,0-1-28,1-1-4,1-2-9,2-6-7,2-5-7");
+}
+
 static void test_set_order(void)
 {
     CU_ASSERT_EQUAL(order(U1 ":1-5", U1 ":1-5"), POSITION_EQUAL);
@@ -296,6 +305,7 @@ int main(void)
     CU_add_test(suite, "GTID lists have a partial order", test_list_order);
     CU_add_test(suite, "a domain has one sequence", test_passed);
     CU_add_test(suite, "GTID lists as text", test_list_text);
+    CU_add_test(suite, "a state ends each domain with its last transaction", test_state_text);
     CU_add_test(suite, "GTID sets have a partial order", test_set_order);
     CU_add_test(suite, "GTID sets as text", test_set_text);
     CU_add_test(suite, "GTID sets with tags", test_tagged);

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import signal
 import stat
 import subprocess
@@ -145,26 +146,47 @@ def test_old_logs_that_reach_beyond_the_backup_are_not_believed(make_cluster, ki
     assert node.server.has_table("later") and not cluster.harm()
 
 
+def rebuild_while_behind(backups, primary, node, datadir):
+    """The backup has the table `later`, and the node's old data does not. Returns the exit status and the output."""
+    let_start = keep_down(node)
+    primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
+    backups.wait_archived()
+    since = len(node.host.log("agent"))
+    process = backups.cluster.run.spawn(backups.command(node, *rebuild(node), "--datadir", datadir),
+                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert any("leave the sync set" in line for line in process.stdout)
+    wait_for("it is set aside, so it cannot catch up", lambda: "rebuil" in node.host.log("agent")[since:], 30, 0.002)
+    let_start()
+    said = process.communicate(timeout=120)[0]
+    return process.returncode, said
+
+
 def test_old_logs_that_end_before_the_backup_are_not_continued(make_cluster):
     """MariaDB's replicas would skip the hole."""
     cluster, backups, primary, node = begin(make_cluster, "mariadb")
     cluster.wait_in_sync()
     node.server.query(*["FLUSH LOCAL BINARY LOGS"] * 5)  # a new log does not get that far
     old = node.server.binlogs()[-1]
-    let_start = keep_down(node)
-    primary.server.query("CREATE TABLE shop.later (i INT)", timeout_s=60)
-    backups.wait_archived()
-    since = len(node.host.log("agent"))
-    process = cluster.run.spawn(backups.command(node, *rebuild(node), "--datadir", node.server.datadir),
-                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    assert any("leave the sync set" in line for line in process.stdout)
-    wait_for("it is set aside, so it cannot catch up", lambda: "rebuil" in node.host.log("agent")[since:], 30, 0.002)
-    let_start()
-    said = process.communicate(timeout=120)[0]
-    assert process.returncode == 0, said
+    status, said = rebuild_while_behind(backups, primary, node, node.server.datadir)
+    assert status == 0, said
     assert old not in node.server.binlogs()
     switch_over(cluster, primary)
     assert node.server.has_table("later") and not cluster.harm()
+
+
+def test_old_data_does_not_get_the_backups_position(make_cluster):
+    """--datadir names a directory that the server no longer uses, so it comes back with what it had."""
+    cluster, backups, primary, node = begin(make_cluster, "mariadb")
+    cluster.wait_in_sync()
+    unused = node.server.datadir + ".before"
+    for folder in (unused, unused + "/mysql"):
+        os.mkdir(folder)
+        shutil.chown(folder, os.stat(node.server.datadir).st_uid, os.stat(node.server.datadir).st_gid)
+    status, said = rebuild_while_behind(backups, primary, node, unused)
+    cluster.wait_in_sync(120)
+    switch_over(cluster, primary)
+    assert node.server.has_table("later") and not cluster.harm()
+    assert status == 1 and "--datadir" in said, said
 
 
 @pytest.mark.separate_users
