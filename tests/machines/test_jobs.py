@@ -128,7 +128,7 @@ def test_jobs_of_two_clusters_on_one_arbiter(hosts):
         host.shell("mhactl job on --cluster blog --port 7500")
     arb.shell("mhactl job off --cluster shop")
     assert arb.shell("ls /etc/mha4rdb/jobs*").split() == ["/etc/mha4rdb/jobs-blog.conf", "/etc/mha4rdb/jobs-shop.conf.off"]
-    wait_for("blog's queue serves", lambda: blog.status()["jobs"]["state"] == "serving", 60, 0.5)
+    wait_for("blog's queue serves", lambda: (blog.status()["jobs"] or {}).get("state") == "serving", 60, 0.5)
     arb.shell("apt-get remove -q -y mha4rdb-client")
     assert_off(arb)
 
