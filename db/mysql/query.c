@@ -44,7 +44,7 @@ static enum error_code connect_failed(struct query *sql, MYSQL *mysql, const cha
     unsigned number = mysql_errno(mysql);
     bool refused = number == ER_ACCESS_DENIED_ERROR || number == ER_ACCESS_DENIED_NO_PASSWORD_ERROR ||
                    number == ER_ACCOUNT_HAS_BEEN_LOCKED || number == ER_HOST_NOT_PRIVILEGED ||
-                   number == SECURE_TRANSPORT_REQUIRED;
+                   number == ER_PLUGIN_IS_NOT_LOADED || number == SECURE_TRANSPORT_REQUIRED;
 
     sql->last_errno = number;
     error_set(err, refused ? ERR_REFUSED : ERR_IO, "%s (%s) as %s: %s", sql->who, where, user,

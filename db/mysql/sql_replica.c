@@ -37,6 +37,7 @@ static Mha__DbTrouble sql_receiver_trouble(unsigned number, const char *text)
 
     static const unsigned refusals[] = {
         1045, 1698, /* access denied: wrong password, no such account, no password given */
+        1524,       /* its plugin is not loaded; MySQL 8.4 may say that if there is no such account */
         1130, 1129, /* not from this host; blocked after many failures */
         1227, 1142,
         1597,       /* it lacks REPLICATION SLAVE, as seen when it logs in or when it asks for the log */

@@ -62,7 +62,9 @@ enum application_trouble application_trouble(const char *message)
 
 bool application_may_be_behind(const char *message)
 {
-    static const char *const refused[] = {"ERROR 1045", "ERROR 1698", "password authentication failed", NULL};
+    /* MySQL 8.4 may answer an unknown account with 1524, a plugin that is not loaded. */
+    static const char *const refused[] = {"ERROR 1045", "ERROR 1698", "ERROR 1524",
+                                          "password authentication failed", NULL};
 
     return text_has_any(message, refused) || application_trouble(message) == APPLICATION_DATABASE;
 }

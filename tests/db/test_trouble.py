@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import signal
 import subprocess
 import time
@@ -490,13 +491,16 @@ def test_no_connection_free(make_server, make_worker, kind):
 REFUSALS = {
     "password": {"mariadb": "SET PASSWORD FOR mha4rdb_n2@'%' = PASSWORD('other')", "mysql": "ALTER USER mha4rdb_n2@'%' IDENTIFIED BY 'other'"},
     "dropped": "DROP USER mha4rdb_n2@'%'",
+    "plugin": {"mariadb": "UPDATE mysql.global_priv SET Priv = JSON_SET(Priv, '$.plugin', 'gone') WHERE User = 'mha4rdb_n2'; FLUSH PRIVILEGES",
+               "mysql": "UPDATE mysql.user SET plugin = 'gone' WHERE User = 'mha4rdb_n2'; FLUSH PRIVILEGES"},
     "locked": "ALTER USER mha4rdb_n2@'%' ACCOUNT LOCK",
     "expired": "ALTER USER mha4rdb_n2@'%' PASSWORD EXPIRE",
     "rights": "REVOKE REPLICATION SLAVE ON *.* FROM mha4rdb_n2@'%'",
     "host": "RENAME USER mha4rdb_n2@'%' TO mha4rdb_n2@'192.0.2.1'",
     "TLS": "ALTER USER mha4rdb_n2@'%' REQUIRE SSL",
 }
-NUMBERS = {"password": "1045", "dropped": "1045", "TLS": "1045", "locked": {"mariadb": "4151", "mysql": "3118"}}
+# MySQL 8.4 draws a plugin for an unknown account, and may draw one that is not loaded: https://bugs.mysql.com/bug.php?id=114876
+NUMBERS = {"password": "1045", "dropped": "1045|1524", "plugin": "1524", "TLS": "1045", "locked": {"mariadb": "4151", "mysql": "3118"}}
 
 
 def of(kind, words):
@@ -508,11 +512,12 @@ def test_the_replication_account_is_refused(pair, kind, why):
     first, second = pair
     with first.server.unlocked() as c:
         c.execute("SET sql_log_bin = 0")
-        c.execute(of(kind, REFUSALS[why]))
+        for statement in of(kind, REFUSALS[why]).split("; "):
+            c.execute(statement)
         end_receivers(c)
     seen = second.wait(lambda o: o["trouble_kind"] == "DB_TROUBLE_REPLICATION_REFUSED", 15)
     print(seen["trouble"])
-    assert of(kind, NUMBERS.get(why, "")) in seen["trouble"] and seen["state"] == "DB_UP" and not seen["receiving"]
+    assert re.search(of(kind, NUMBERS.get(why, "")), seen["trouble"]) and seen["state"] == "DB_UP" and not seen["receiving"]
 
 
 def test_the_receiver_lacks_what_was_purged(pair):

@@ -435,6 +435,7 @@ static void test_refused_logins(void)
     CU_ASSERT_EQUAL(application_trouble("ERROR 1040 (HY000): Too many connections"), APPLICATION_BARRED);
     CU_ASSERT_EQUAL(application_trouble("role \"a\" is not permitted to log in"), APPLICATION_BARRED);
     CU_ASSERT(application_may_be_behind("ERROR 1045 (28000): Access denied"));
+    CU_ASSERT(application_may_be_behind("ERROR 1524 (HY000): Plugin 'mysql_native_password' is not loaded"));
     CU_ASSERT(application_may_be_behind("database \"a\" does not exist"));
     CU_ASSERT(!application_may_be_behind("ERROR 3159 (08004): Connections using insecure transport"));
     CU_ASSERT(
