@@ -32,8 +32,10 @@ static enum error_code await_verb(struct receive *receive, enum rebuild_verb ver
     else if (verb == REBUILD_OFFER &&
              (!position_parse(line.known, &restored->position) || restored->position.count == 0))
         code = error_set(err, ERR_INVALID, "the backup's position cannot be read: %.200s", line.known);
-    else if (verb == REBUILD_OFFER)
+    else if (verb == REBUILD_OFFER) {
         restored->mark = line.mark;
+        snprintf(restored->directory, sizeof restored->directory, "%s", line.path);
+    }
     words_free(&words);
     return code;
 }

@@ -1,7 +1,9 @@
 #include "rebuild/server.h"
 
+#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -134,4 +136,18 @@ enum error_code server_stop(struct rebuild_run *run, struct query *own, struct e
     }
     server_process_detach(&process);
     return code;
+}
+
+enum error_code server_check_directory(const char *runs_in, const char *filled, struct error *err)
+{
+    struct stat used, other;
+    bool sees_filled = stat(filled, &other) == 0, sees_used = stat(runs_in, &used) == 0;
+
+    /* The server may have mounts of its own, and the agent no right to look at either. */
+    if (!filled[0] || (!sees_used && (errno == ENOENT || !sees_filled)))
+        return ERR_OK;
+    if (sees_used && sees_filled && used.st_dev == other.st_dev && used.st_ino == other.st_ino)
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED, "the server runs in %s, not in %s, where the new files go", runs_in,
+                     filled);
 }

@@ -18,5 +18,8 @@ enum error_code server_watch(struct rebuild_run *run, struct server_process *pro
 enum error_code server_wait_end(struct rebuild_run *run, struct server_process *process, struct error *err);
 /* After a step that took it down: settings.start, unless it comes up by itself. */
 enum error_code server_start(struct rebuild_run *run, struct query *own, struct error *err);
+/* ERR_REFUSED if a server whose data directory is `runs_in` does not use `filled`, where its new files go.
+ * Its old data would be given their position. Either may be "": not known. */
+enum error_code server_check_directory(const char *runs_in, const char *filled, struct error *err);
 
 #endif

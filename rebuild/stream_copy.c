@@ -58,17 +58,15 @@ static enum error_code dial_donor(struct receive *receive, const struct net_stre
 }
 
 /* The new files lie beside the old ones for a while. */
-static enum error_code check_space(struct receive *receive, const struct stream_copy_kind *kind,
-                                   uint64_t total_bytes, struct error *err)
+static enum error_code check_space(const struct receive *receive, const char *directory, uint64_t total_bytes,
+                                   struct error *err)
 {
-    char directory[DB_PATH_BYTES];
     struct statvfs space;
     uint64_t free_bytes, needed = total_bytes + total_bytes / 10 + SPARE_BYTES;
 
     /* What an earlier one has left there is removed first, and how much that is only the command can see. */
-    if (!receive->kind->is_connected(receive->own) || receive->unfinished)
+    if (!directory[0] || receive->unfinished)
         return ERR_OK;
-    TRY(kind->data_folder(receive->own, directory, sizeof directory, err));
     if (statvfs(directory, &space) != 0)
         return ERR_OK; /* the command itself sees it then */
     free_bytes = (uint64_t)space.f_bavail * space.f_frsize;
@@ -89,12 +87,26 @@ static void hear_line(void *context, const char *line)
     rebuild_run_lives(taker->run);
     if (strcmp(line, "swapping") == 0)
         taker->swapping = true;
+    else if (strncmp(line, "directory ", 10) == 0)
+        snprintf(taker->directory, sizeof taker->directory, "%s", line + 10);
     else if (strncmp(line, "log ", 4) == 0)
         sscanf(line + 4, "%255[A-Za-z0-9._-] %llu", taker->log_file, &taker->log_offset);
     else if (strncmp(line, "position ", 9) == 0)
         snprintf(taker->position, sizeof taker->position, "%s", line + 9);
     else if (strncmp(line, "failed ", 7) == 0)
         snprintf(taker->why, sizeof taker->why, "%s", line + 7);
+}
+
+static enum error_code check_directory(const char *runs_in, const struct stream_taker *taker,
+                                       struct error *err)
+{
+    struct error why;
+
+    if (server_check_directory(runs_in, taker->directory, &why) == ERR_OK)
+        return ERR_OK;
+    return error_set(err, why.code,
+                     "%s; name it with --datadir= in rebuild.receive, or in the server's option files",
+                     why.text);
 }
 
 static enum error_code feed_command(struct rebuild_run *run, struct stream_taker *taker, const char *data,
@@ -121,6 +133,7 @@ static enum error_code pump_copy(struct rebuild_run *run, struct net_stream *str
     char *chunk = malloc(CHUNK_BYTES_MAX);
     uint64_t done = 0;
     size_t got = 1;
+    bool checked = false;
     enum error_code code = chunk ? ERR_OK : error_set(err, ERR_NO_MEMORY, "no memory for the copy");
 
     while (code == ERR_OK && got > 0) {
@@ -132,6 +145,10 @@ static enum error_code pump_copy(struct rebuild_run *run, struct net_stream *str
         rebuild_run_progress(run, done, total_bytes > done ? total_bytes : done);
         while (run_read(&taker->command))
             continue;
+        if (code == ERR_OK && !checked && taker->directory[0]) {
+            code = check_directory(taker->runs_in, taker, err);
+            checked = true;
+        }
     }
     free(chunk);
     return code;
@@ -190,6 +207,7 @@ static enum error_code take_copy(struct receive *receive, struct net_stream *str
 static enum error_code finish_copy(struct receive *receive, const struct stream_copy_kind *kind,
                                    const struct stream_taker *taker, struct error *err)
 {
+    char runs_in[DB_PATH_BYTES];
     enum error_code code;
 
     rebuild_run_phase(receive->run, "starting");
@@ -197,7 +215,10 @@ static enum error_code finish_copy(struct receive *receive, const struct stream_
     if (code == ERR_REFUSED)
         return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
                                  "account the same password on all nodes");
-    return code == ERR_OK ? kind->settle(receive, taker, err) : code;
+    TRY(code);
+    TRY(kind->data_folder(receive->own, runs_in, sizeof runs_in, err));
+    TRY(check_directory(runs_in, taker, err));
+    return kind->settle(receive, taker, err);
 }
 
 /* What was there is there again; only the marker may stay. But what an earlier rebuild has left half-made is
@@ -228,8 +249,10 @@ enum error_code stream_copy(struct receive *receive, const struct stream_copy_ki
     enum error_code code;
 
     code = dial_donor(receive, &waiter, &stream, &total_bytes, err);
+    if (code == ERR_OK && receive->kind->is_connected(receive->own))
+        code = kind->data_folder(receive->own, taker.runs_in, sizeof taker.runs_in, err);
     if (code == ERR_OK)
-        code = check_space(receive, kind, total_bytes, err);
+        code = check_space(receive, taker.runs_in, total_bytes, err);
     if (code == ERR_OK)
         code = receive_recheck(receive, err);
     if (code == ERR_OK) {

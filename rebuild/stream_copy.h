@@ -2,6 +2,7 @@
  * the command rebuild.receive, which puts it in the place of the stopped server's files.
  *
  * What the command says on standard output, one line each:
+ *   directory PATH     where it works, before it reads the stream; may be left out
  *   preparing          now and then: it works
  *   swapping           from now on the old files are not whole any more
  *   log FILE OFFSET    where the donor's binary log ended when the copy was made; may be left out
@@ -24,6 +25,8 @@ struct stream_taker {
     bool swapping;
     bool stopped_reading; /* a write to its standard input failed */
     bool unsettled;       /* given up after it had the whole stream: whether it swaps is not known */
+    char runs_in[DB_PATH_BYTES]; /* the server's data directory before the copy; "": it was down */
+    char directory[DB_PATH_BYTES];
     char log_file[256];
     unsigned long long log_offset;
     char position[1024];

@@ -15,6 +15,18 @@ static enum error_code read_purged(struct query *primary, struct position *out, 
     return ERR_OK;
 }
 
+/* The operator has named the directory if the server was down. */
+static enum error_code check_directory(struct receive *receive, struct error *err)
+{
+    char runs_in[DB_PATH_BYTES];
+    struct error why;
+
+    TRY(query_text(receive->own, runs_in, sizeof runs_in, err, "SELECT @@global.datadir"));
+    if (server_check_directory(runs_in, receive->restored.directory, &why) == ERR_OK)
+        return ERR_OK;
+    return error_set(err, why.code, "%s; run the command again with that --datadir", why.text);
+}
+
 enum error_code from_backup_check(struct receive *receive, struct query *primary, const struct position *now,
                                   struct error *err)
 {
@@ -27,6 +39,7 @@ enum error_code from_backup_check(struct receive *receive, struct query *primary
                          "mhactl status, or rebuild from a donor");
     if (!query_is_connected(receive->own))
         return ERR_OK;
+    TRY(check_directory(receive, err));
     TRY(compare_own_part(receive, now, &needed, err));
     if (!position_contains(&receive->restored.position, &needed))
         return error_set(err, ERR_REFUSED,
@@ -37,7 +50,7 @@ enum error_code from_backup_check(struct receive *receive, struct query *primary
 
 /* If the place of its logs was not known, the server has not found the restored state, and may have found old logs.
  * query_position would not show those that end too early, and replicas would skip the hole. gtid_slave_pos is
- * in a table, so it tells which data this is. */
+ * in a table, so it gives old data away where the agent may not look at the directories. */
 static enum error_code set_state(struct query *own, const struct position *position, struct error *err)
 {
     char text[QUERY_TEXT_BYTES];
@@ -65,6 +78,8 @@ enum error_code from_backup_start(struct receive *receive, struct error *err)
                             "the server has the accounts and passwords of the backup, and refuses the agent");
     if (code == ERR_OK)
         code = query_run(own, err, "SET GLOBAL %s = 1", own->mariadb ? "read_only" : "super_read_only");
+    if (code == ERR_OK)
+        code = check_directory(receive, err);
     if (code == ERR_OK)
         code = replica_forget_source(own, err);
     if (code == ERR_OK)

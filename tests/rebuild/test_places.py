@@ -84,6 +84,28 @@ def test_folders_that_are_no_databases_stay(make_node):
     assert values(replica) == values(primary)
 
 
+@pytest.mark.parametrize("heard", ["at once", "at the end"])
+def test_a_directory_that_the_server_does_not_use(make_node, heard):
+    """Its unit names the data directory, and the one from before the move is still there. The old data must not get the copy's position."""
+    primary, replica = make_node(1), make_node(2)
+    primary.open()
+    fill(primary, 1)
+    unused = pathlib.Path(replica.server.data + ".before")
+    (unused / "mysql").mkdir(parents=True)
+    (unused / "mysql/old.frm").touch()
+    script = unused.with_name("receive")
+    script.write_text(f"{LIBEXEC}/mariadb-receive --datadir={unused}" + " | tac | tac" * (heard == "at the end"))
+    subprocess.run(["chown", "-R", f"{SERVER_UID}:{SERVER_UID}", unused], check=True)
+    before = replica.position()
+    why = replica.receive(primary, receive=f"setpriv --reuid={SERVER_UID} --regid={SERVER_UID} --clear-groups sh {script}").failed()
+    assert f"not in {unused}" in why and "--datadir" in why
+    assert replica.position() == before
+    if heard == "at once":
+        assert (unused / "mysql/old.frm").exists() and not replica.unfinished()
+    else:
+        assert replica.unfinished()
+
+
 def test_a_server_that_does_not_show_where_it_runs(make_node):
     """The unit gives MariaDB a capability: somebody has started it during the copy, and its files must not be swapped beneath it."""
     server = make_node(1, start=False).server
