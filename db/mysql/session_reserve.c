@@ -3,7 +3,8 @@
  * Clients use up max_connections just when the agent is needed: while commits wait, and after a fence. The
  * server keeps one more for an account with CONNECTION ADMIN, and the worker needs several. So one connection
  * is kept in reserve, by which max_connections is raised to the number in use for as long as a login takes:
- * that frees the administrator's one again, and none for a client. MySQL's max_user_connections binds us too,
+ * that frees the administrator's one again, and none for a client. A client that is still logging in is counted
+ * as well, or it could keep us out, so that one may get in. MySQL's max_user_connections binds us too,
  * and is raised with it. */
 #include <mysqld_error.h>
 #include <stdio.h>
