@@ -3,8 +3,8 @@
  * It listens below the agent's data_dir from before it restores, and mha4rdb-rebuild connects at its start.
  * Each packet is one line of rebuild_lines.h:
  *
- *   backup:   offer known=POSITION mark=N    the files are staged in this data directory
- *                   path=...
+ *   backup:   offer known=POSITION mark=N    the files are staged
+ *                   [path=...]               in the data directory that the operator has named
  *   rebuild:  want                           the server is down, and its data are given up
  *   backup:   done                           the files are in place
  *   rebuild:  done [path=...]                the server runs; where its errant transactions are saved

@@ -104,9 +104,10 @@ static enum error_code check_directory(const char *runs_in, const struct stream_
 
     if (server_check_directory(runs_in, taker->directory, &why) == ERR_OK)
         return ERR_OK;
-    return error_set(err, why.code,
-                     "%s; name it with --datadir= in rebuild.receive, or in the server's option files",
-                     why.text);
+    return error_set(
+        err, why.code,
+        "%s; set datadir to its real path in the server's option files, or give mariadb-receive --datadir=",
+        why.text);
 }
 
 static enum error_code feed_command(struct rebuild_run *run, struct stream_taker *taker, const char *data,

@@ -261,10 +261,11 @@ static enum error_code hand_over_data(struct seed *seed, struct error *err)
 
     if (!position_format(&seed->plan.until, position, sizeof position))
         return error_set(err, ERR_REFUSED, "the backup's position is too long");
-    if (!greet_rebuild(seed, &(struct rebuild_line){.verb = REBUILD_OFFER,
-                                                    .known = position,
-                                                    .mark = seed->plan.manifest.mark,
-                                                    .path = seed->swap.places.datadir}))
+    if (!greet_rebuild(seed, &(struct rebuild_line){
+                                 .verb = REBUILD_OFFER,
+                                 .known = position,
+                                 .mark = seed->plan.manifest.mark,
+                                 .path = seed->command->options.datadir ? seed->swap.places.datadir : NULL}))
         return error_set(err, ERR_REFUSED, "the rebuild was interrupted; see mhactl status");
     task_phase("checking for errant transactions", 0);
     if (await_verb(seed, REBUILD_WANT, err) != ERR_OK)

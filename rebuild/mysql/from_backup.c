@@ -24,7 +24,7 @@ static enum error_code check_directory(struct receive *receive, struct error *er
     TRY(query_text(receive->own, runs_in, sizeof runs_in, err, "SELECT @@global.datadir"));
     if (server_check_directory(runs_in, receive->restored.directory, &why) == ERR_OK)
         return ERR_OK;
-    return error_set(err, why.code, "%s; run the command again with that --datadir", why.text);
+    return error_set(err, why.code, "%s; run the command again without --datadir", why.text);
 }
 
 enum error_code from_backup_check(struct receive *receive, struct query *primary, const struct position *now,

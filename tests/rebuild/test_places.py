@@ -8,8 +8,9 @@ import time
 
 import pytest
 
-from node import LIBEXEC, fill, values
+from node import BUILD, LIBEXEC, fill, values
 from sql_server import SERVER_UID, give
+from test_mariadb_stream import service
 
 pytestmark = pytest.mark.kinds("mariadb")
 
@@ -85,7 +86,7 @@ def test_folders_that_are_no_databases_stay(make_node):
 
 
 @pytest.mark.parametrize("heard", ["at once", "at the end"])
-def test_a_directory_that_the_server_does_not_use(make_node, heard):
+def test_a_directory_that_the_server_does_not_use(make_node, tmp_path, heard):
     """Its unit names the data directory, and the one from before the move is still there. The old data must not get the copy's position."""
     primary, replica = make_node(1), make_node(2)
     primary.open()
@@ -93,11 +94,11 @@ def test_a_directory_that_the_server_does_not_use(make_node, heard):
     unused = pathlib.Path(replica.server.data + ".before")
     (unused / "mysql").mkdir(parents=True)
     (unused / "mysql/old.frm").touch()
-    script = unused.with_name("receive")
-    script.write_text(f"{LIBEXEC}/mariadb-receive --datadir={unused}" + " | tac | tac" * (heard == "at the end"))
     subprocess.run(["chown", "-R", f"{SERVER_UID}:{SERVER_UID}", unused], check=True)
     before = replica.position()
-    why = replica.receive(primary, receive=f"setpriv --reuid={SERVER_UID} --regid={SERVER_UID} --clear-groups sh {script}").failed()
+    script = f"setpriv --reuid={SERVER_UID} --regid={SERVER_UID} --clear-groups {LIBEXEC}/mariadb-receive --over-socket --datadir={unused}"
+    with service(tmp_path, script + " | tac | tac" * (heard == "at the end")) as path:
+        why = replica.receive(primary, receive=f"{BUILD}/mha4rdb-rebuild connect {path}").failed()
     assert f"not in {unused}" in why and "--datadir" in why
     assert replica.position() == before
     if heard == "at once":
