@@ -185,6 +185,7 @@ struct probe_result {
     bool own_writes_received; /* all of them may have come by replication, after a crash that had cut them off
                                */
     char own_passed[PROBE_POSITION_BYTES]; /* see DbObservation */
+    char unlogged[PROBE_POSITION_BYTES];   /* likewise */
     Mha__DbTrouble trouble_kind;
     /* For detecting a reset (worker_gtid_reset.c): its log's position, as one number that grows until a
      * reset; how many RESETs of any kind began since the server's start; and what its probe table has

@@ -89,6 +89,7 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     out->executed = probed->executed;
     out->received = probed->received;
     out->own_passed = probed->own_passed;
+    out->unlogged = probed->unlogged;
     out->fenced = probed->read_only && permit_is_fenced(&worker->permit, worker->server.incarnation);
 }
 

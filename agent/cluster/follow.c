@@ -527,6 +527,14 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         return;
     }
     tracker->ahead_since_us = 0;
+    if (policy_stands_before_log(db, theirs)) {
+        policy_set_reason(
+            output,
+            "its last transaction is not in the binary log of %s, so replication could skip some; "
+            "to copy it, run: mhactl rebuild --node %s",
+            primary->name, input->self->name);
+        return;
+    }
     const struct sync_member *self = cluster_sync_find(&input->state->sync, input->self->id);
     if (self && self->incarnation != db->incarnation) {
         /* Its acknowledgements would be taken for those of the member that it was. */

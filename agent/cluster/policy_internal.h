@@ -385,6 +385,10 @@ bool policy_adopts_foreign(const struct policy_input *input);
 
 /* It is empty, and the primary's log may not have all of its data. */
 bool policy_needs_copy(const Mha__DbObservation *db, const Mha__DbObservation *primary);
+/* It is new to the cluster, and stands at a GTID that the primary has applied and not logged. MariaDB would serve it
+ * from the next number on, and so leave out what the primary wrote after a RESET MASTER. No mark tells of one that
+ * came before the first start. */
+bool policy_stands_before_log(const Mha__DbObservation *db, const Mha__DbObservation *primary);
 /* It has databases, and no GTID says whose they are: its binary log was off, or its GTIDs were reset. Without
  * a version nothing of it was seen yet. */
 bool policy_is_foreign(const Mha__DbObservation *db);

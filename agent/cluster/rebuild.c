@@ -59,6 +59,24 @@ bool policy_needs_copy(const Mha__DbObservation *db, const Mha__DbObservation *p
     return (primary->older_data || primary->numbers_since_us) && db->empty && !db->received[0];
 }
 
+bool policy_stands_before_log(const Mha__DbObservation *db, const Mha__DbObservation *primary)
+{
+    struct position own, unlogged;
+
+    if (db->written_epoch || db->receiving || !position_parse(primary->unlogged, &unlogged) ||
+        !position_parse(db->received, &own))
+        return false;
+    for (unsigned i = 0; i < unlogged.count; i++) {
+        struct position at = {.count = 1, .items = {unlogged.items[i]}};
+        bool has_it = position_contains(&own, &at);
+
+        at.items[0].sequence++;
+        if (has_it && !position_has_passed(&own, &at))
+            return true;
+    }
+    return false;
+}
+
 bool policy_is_foreign(const Mha__DbObservation *db)
 {
     return db->version[0] && !db->empty && !db->received[0];
@@ -105,7 +123,9 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
     if (policy_is_foreign(db)) /* nothing could save them */
         return input->state->init.id && input->state->init.discard_others ? NEED_DIVERGED : NEED_NONE;
     /* what is still received is newer than any probe of the primary */
-    return !db->receiving && policy_diverged(db->received, primary->executed) ? NEED_DIVERGED : NEED_NONE;
+    if (!db->receiving && policy_diverged(db->received, primary->executed))
+        return NEED_DIVERGED;
+    return policy_stands_before_log(db, primary) ? NEED_PURGED : NEED_NONE;
 }
 
 /* ---- the node itself ---- */

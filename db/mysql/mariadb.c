@@ -12,6 +12,7 @@
 struct probe {
     struct position executed;
     struct position applied;
+    struct position unlogged; /* the part of `applied` that the log lacks */
     struct mariadb_log_place place;
     bool log_bin;
     uint32_t server_id;
@@ -20,6 +21,17 @@ struct probe {
     struct semi_sync_status status;
     struct replica_status replica;
 };
+
+/* `executed` is the log's state so far. */
+static bool add_applied(struct probe *probe)
+{
+    probe->unlogged = (struct position){0};
+    for (unsigned i = 0; i < probe->applied.count; i++)
+        if (!position_contains(&probe->executed,
+                               &(struct position){.count = 1, .items = {probe->applied.items[i]}}))
+            probe->unlogged.items[probe->unlogged.count++] = probe->applied.items[i];
+    return position_merge(&probe->executed, &probe->applied);
+}
 
 static enum error_code probe_variables(struct session *session, struct probe *probe,
                                        struct probe_result *probed, struct error *err)
@@ -39,8 +51,7 @@ static enum error_code probe_variables(struct session *session, struct probe *pr
     probe->log_bin = sql_truth(row[9]);
     probe->server_id = row[10] ? (uint32_t)strtoul(row[10], NULL, 10) : 0;
     if (!position_parse(row[2] ? row[2] : "", &probe->executed) ||
-        !position_parse(row[3] ? row[3] : "", &probe->applied) ||
-        !position_merge(&probe->executed, &probe->applied))
+        !position_parse(row[3] ? row[3] : "", &probe->applied) || !add_applied(probe))
         code = error_set(err, ERR_REFUSED,
                          "the server's GTID state has more than %d pairs of domain and server; remove unused "
                          "domains with FLUSH BINARY LOGS DELETE_DOMAIN_ID",
@@ -219,6 +230,8 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
         return code;
     /* a part of `executed`, so it fits if that does */
     position_format(&adapter->own.passed, probed->own_passed, sizeof probed->own_passed);
+    if (!probe.replica.configured)
+        position_format(&probe.unlogged, probed->unlogged, sizeof probed->unlogged);
     probed->waiting_commits = probe.status.waiting;
     probed->acknowledging_clients = probe.status.clients;
     probed->acknowledgements_sent = probe.status.sent;
@@ -290,6 +303,7 @@ static const struct sql_kind kind = {
     .read_only = mariadb_read_only,
     .writable = mariadb_writable,
     .leave_replication = mariadb_leave_replication,
+    .number_on = mariadb_number_on,
     .try_locks = mariadb_try_locks,
     .spares_replicas = true,
 };

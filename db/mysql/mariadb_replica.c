@@ -24,6 +24,8 @@
 #define DIAL_TIMEOUT_S "1"
 #define SOURCE_TIMEOUT_S 1u
 
+enum which_position { LOGGED_POSITION, APPLIED_POSITION };
+
 /* gtid_binlog_pos, gtid_slave_pos and gtid_binlog_state, in this order, without what changed no data. */
 static enum error_code ask_positions(struct session *session, struct position out[3], struct error *err)
 {
@@ -133,13 +135,13 @@ static enum error_code start_applier(struct adapter *adapter, struct session *se
     return session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err);
 }
 
-/* An old primary's own log counts as applied: gtid_slave_pos becomes the newest of it and the log's end, per
- * domain. */
-static enum error_code count_own_log(struct session *session, struct error *err)
+/* Sets gtid_slave_pos to the newest of gtid_binlog_pos and itself, per domain, if the one that is named is behind
+ * the other. */
+static enum error_code level_positions(struct session *session, enum which_position lagging,
+                                       struct error *err)
 {
     struct position positions[3], merged = {0};
     char text[PROBE_POSITION_BYTES];
-    bool behind = false;
 
     TRY(ask_positions(session, positions, err));
     /* gtid_slave_pos has one item per domain, whichever server wrote it. */
@@ -155,18 +157,27 @@ static enum error_code count_own_log(struct session *session, struct error *err)
                 merged.items[j] = *item;
         }
     }
-    for (unsigned i = 0; i < merged.count; i++) {
-        unsigned j = 0;
-        while (j < positions[1].count && positions[1].items[j].domain != merged.items[i].domain)
-            j++;
-        behind =
-            behind || j == positions[1].count || positions[1].items[j].sequence < merged.items[i].sequence;
-    }
-    if (!behind)
+    if (position_is_level(&positions[lagging], &merged))
         return ERR_OK;
     if (!position_format(&merged, text, sizeof text))
         return error_set(err, ERR_REFUSED, "the server's GTID state is too long");
     return session_run(session, STATEMENT_SET_APPLIED, ARGUMENTS(text), err);
+}
+
+/* An old primary's own log counts as applied. */
+static enum error_code count_own_log(struct session *session, struct error *err)
+{
+    return level_positions(session, APPLIED_POSITION, err);
+}
+
+/* RESET MASTER begins the numbers again and keeps gtid_slave_pos, which every copy then takes for its position.
+ * Setting that moves the server's counter beyond it. */
+void mariadb_number_on(struct session *session)
+{
+    struct error err;
+
+    if (level_positions(session, LOGGED_POSITION, &err) != ERR_OK)
+        log_warning("its next GTIDs may be lower than its gtid_slave_pos: %s", err.text);
 }
 
 /* Whoever was the primary until now follows the next one soon, which waits for it to have the epoch record.

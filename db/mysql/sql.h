@@ -126,6 +126,8 @@ struct sql_kind {
     enum error_code (*end_replica)(struct session *session, struct error *err);
     /* NULL: not needed. Its replication is over, all that it received is applied, nothing is written yet. */
     enum error_code (*leave_replication)(struct session *session, struct error *err);
+    /* NULL: not needed. Without replication: its next GTIDs lie beyond all that it has applied. A failure is logged. */
+    void (*number_on)(struct session *session);
     /* Writable for clients, confirmed. */
     enum error_code (*writable)(struct session *session, struct error *err);
     /* NULL: not needed. What this session writes is not logged, or is again. */

@@ -128,6 +128,8 @@ static enum error_code write_gtid_reset(struct adapter *adapter, struct session 
     code = sql_begin_own_write(adapter, session, err);
     if (code == ERR_OK)
         code = sql_wait_briefly(session, true, err);
+    if (code == ERR_OK && adapter->sql->number_on)
+        adapter->sql->number_on(session);
     if (code == ERR_OK)
         code = write_unlogged(adapter, session, err);
     sql_wait_briefly(session, false, &ignored);

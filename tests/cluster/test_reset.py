@@ -11,6 +11,7 @@ import series
 from bed import rows, wire
 from bed.host import BedError, wait_for
 from bed.paste import Operator
+from bed.server import create_schema, settle
 from cures import expect_better, look
 from steps import force, hand_over, in_sync, last_change
 
@@ -143,3 +144,44 @@ def test_a_domain_is_deleted_on_the_primary_alone(make_cluster):
     expect_better(cluster, primary, before, [key])
     hand_over(cluster, replica, primary)
     assert replica.server.has_table("t")
+
+
+def count_old(node):
+    return node.server.query("SELECT COUNT(*) AS n FROM shop.writes WHERE note = 'old'")[0]["n"]
+
+
+@pytest.mark.parametrize("written", [100, pytest.param(5, marks=pytest.mark.full)])
+def test_a_replica_was_reset_and_promoted_by_hand_before_the_first_start(make_cluster, written):
+    """It keeps its gtid_slave_pos. It would serve its old primary from its own transaction with the next number, or else from its end."""
+    cluster = make_cluster(kind="mariadb", rejoin="auto")
+    old, new = cluster.data
+    for node in cluster.data:
+        node.server.install_separately()
+        node.server.start_open()
+    create_schema(old.server)
+    new.server.follow_by_hand(old.server, acknowledges=False)
+    old.server.query(*("INSERT INTO shop.writes VALUES (%d, 0, 'old')" % -k for k in range(1, 21)))
+    settle(new.server, old.server)
+    old.server.close_by_hand()
+    new.server.stop_following_by_hand()
+    new.server.query("RESET MASTER", *("INSERT INTO shop.writes VALUES (%d, 0, 'old')" % -k for k in range(21, 21 + written)))
+    assert cluster.begin(sync_timeout_s=120) is new
+    assert count_old(old) == 20 + written
+    assert not cluster.judge()
+
+
+@pytest.mark.full
+def test_reset_of_a_primary_that_has_been_a_replica(make_cluster):
+    """Its gtid_slave_pos is beyond its new numbers, and is no position for a copy."""
+    cluster = make_cluster(kind="mariadb", rejoin="auto")
+    replica = cluster.begin(pace_ms=20)
+    primary = cluster.other(replica)
+    replica.server.query("SET gtid_seq_no = 100000", "CREATE TABLE shop.t (k INT)")
+    hand_over(cluster, primary, replica)
+    cluster.wait_in_sync()
+    reset(cluster, primary)
+    wait_for("it is copied", lambda: "preparing" in replica.host.log("agent"), 60)
+    cluster.stop_writer()
+    cluster.wait_in_sync(60)
+    cluster.start_writer()
+    takes_over_whole(cluster, primary, replica)

@@ -164,6 +164,23 @@ static void test_errant_transactions_are_not_assumed(void)
     CU_ASSERT_TRUE(c_gives_reason("was empty"));
 }
 
+static void test_a_newcomer_at_an_unlogged_gtid_is_copied(void)
+{
+    Mha__DbObservation db = MHA__DB_OBSERVATION__INIT, primary = MHA__DB_OBSERVATION__INIT;
+
+    db.received = (char *)"0-1-50,3-1-9";
+    CU_ASSERT_FALSE(policy_stands_before_log(&db, &primary));
+    primary.unlogged = (char *)"0-1-50";
+    CU_ASSERT_TRUE(policy_stands_before_log(&db, &primary));
+    db.written_epoch = 2; /* a copy, or one that the marks tell apart */
+    CU_ASSERT_FALSE(policy_stands_before_log(&db, &primary));
+    db.written_epoch = 0;
+    db.received = (char *)"0-1-50,0-2-51";
+    CU_ASSERT_FALSE(policy_stands_before_log(&db, &primary));
+    db.received = (char *)"0-1-49"; /* the server refuses that itself */
+    CU_ASSERT_FALSE(policy_stands_before_log(&db, &primary));
+}
+
 /* "its removal is committed first" */
 static void test_never_a_member(void)
 {
@@ -596,6 +613,7 @@ int main(void)
         {"who is set aside by itself", test_who_is_set_aside},
         {"the reason is told", test_the_reason_is_told},
         {"errant transactions are not assumed", test_errant_transactions_are_not_assumed},
+        {"a newcomer at an unlogged GTID is copied", test_a_newcomer_at_an_unlogged_gtid_is_copied},
         {"no member of the sync set is rebuilt", test_never_a_member},
         {"while it runs, and after it broke off", test_while_it_runs},
         {"a failure", test_a_failure},
