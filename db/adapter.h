@@ -414,6 +414,8 @@ struct adapter_kind {
      * account by which `node` replicates, locked; the second writes what note_gtid_reset was given. */
     enum error_code (*make_account)(struct adapter *adapter, const char *node, struct error *err);
     enum error_code (*write_notes)(struct adapter *adapter, struct error *err);
+    /* Likewise, on an open server whose GTIDs were reset: the next ones lie beyond all that it has applied. */
+    enum error_code (*number_on)(struct adapter *adapter, struct error *err);
     /* Likewise: drops the account or slot of a node that has left the cluster. An error: try again later. */
     enum error_code (*forget_node)(struct adapter *adapter, const char *node, struct error *err);
 

@@ -331,6 +331,9 @@ bool worker_gtid_reset_start(struct worker *worker);
 void worker_see_gtid_reset(struct worker *worker);
 /* Its table has notes that this server's workers did not write. */
 bool worker_gtid_notes_are_overwritten(const struct worker *worker);
+/* From a reset until adapter_kind.number_on has succeeded. */
+bool worker_gtid_numbers_lag(const struct worker *worker);
+void worker_gtid_numbers_moved(struct worker *worker);
 /* The next probe is not compared with the last. */
 void worker_forget_gtids(struct worker *worker);
 

@@ -45,6 +45,7 @@ struct worker_gtid_reset {
     uint64_t diagnosed_us;      /* it may have been reset then; 0: no reset is known */
     uint64_t since_us;          /* the mark of a reset that its table does not have yet; 0: none */
     uint64_t mark;              /* the one that counts */
+    bool numbers_lag;           /* since a reset; see adapter_kind.number_on */
     bool overwritten;           /* its table has notes that this server's workers did not write */
     bool inherited; /* they came with another cluster's epoch records, before the server was adopted */
 };
@@ -201,6 +202,7 @@ void worker_see_gtid_reset(struct worker *worker)
                   "count as different transactions, and no other server has what was written here since. "
                   "Back this server up first; then rebuild the replicas that mhactl status names");
         gtid_reset->since_us = time_of_day_us();
+        gtid_reset->numbers_lag = true;
         gtid_reset->seen = false;
         gtid_reset->diagnosed_us = probed->noted_logged = 0;
         gtid_reset->empty_probes = 0;
@@ -217,6 +219,16 @@ void worker_see_gtid_reset(struct worker *worker)
 bool worker_gtid_notes_are_overwritten(const struct worker *worker)
 {
     return worker->gtid_reset->overwritten;
+}
+
+bool worker_gtid_numbers_lag(const struct worker *worker)
+{
+    return worker->gtid_reset->numbers_lag;
+}
+
+void worker_gtid_numbers_moved(struct worker *worker)
+{
+    worker->gtid_reset->numbers_lag = false;
 }
 
 void worker_forget_gtids(struct worker *worker)

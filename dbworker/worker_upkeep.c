@@ -22,7 +22,15 @@
  * long. */
 #define BORROW_US 2000000
 
-enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_DEPARTED, UPKEEP_EVENTS, UPKEEP_JOBS };
+enum upkeep_job {
+    UPKEEP_RECORD,
+    UPKEEP_NOTES,
+    UPKEEP_NUMBERS,
+    UPKEEP_ACCOUNT,
+    UPKEEP_DEPARTED,
+    UPKEEP_EVENTS,
+    UPKEEP_JOBS
+};
 
 struct upkeep_outcome {
     uint64_t again_us;              /* no probe from before that begins the job again */
@@ -141,6 +149,8 @@ static bool upkeep_is_needed(const struct worker *worker, enum upkeep_job job)
     case UPKEEP_NOTES: /* an open server's probe writes them */
         return worker->kind->write_notes && worker->probed.read_only &&
                worker_gtid_notes_are_overwritten(worker);
+    case UPKEEP_NUMBERS: /* a promotion sees to a closed server's */
+        return worker->kind->number_on && !worker->probed.read_only && worker_gtid_numbers_lag(worker);
     case UPKEEP_DEPARTED:
         return worker->kind->forget_node && next_departed(worker);
     case UPKEEP_EVENTS:
@@ -161,6 +171,8 @@ static void upkeep_job(void *context)
             worker->kind->restore_record(worker->adapter, upkeep->epoch, worker->node, &upkeep->error);
     else if (upkeep->job == UPKEEP_NOTES)
         upkeep->code = worker->kind->write_notes(worker->adapter, &upkeep->error);
+    else if (upkeep->job == UPKEEP_NUMBERS)
+        upkeep->code = worker->kind->number_on(worker->adapter, &upkeep->error);
     else if (upkeep->job == UPKEEP_DEPARTED)
         upkeep->code = worker->kind->forget_node(worker->adapter, upkeep->node, &upkeep->error);
     else if (upkeep->job == UPKEEP_EVENTS)
@@ -176,6 +188,8 @@ static void on_upkeep_done(void *context)
     struct upkeep_outcome *outcome = &upkeep->outcomes[upkeep->job];
     const char *failure = upkeep->code == ERR_OK ? "" : upkeep->error.text;
 
+    if (upkeep->job == UPKEEP_NUMBERS && !failure[0])
+        worker_gtid_numbers_moved(worker);
     if (upkeep->job == UPKEEP_DEPARTED && !failure[0])
         rename_departed(upkeep, upkeep->node, "");
     if (upkeep->job == UPKEEP_EVENTS) { /* the next check asks again, if any is left */

@@ -22,14 +22,18 @@ struct probe {
     struct replica_status replica;
 };
 
-/* `executed` is the log's state so far. */
+/* `executed` is the log's state so far. In a domain that the log does not have, nothing can be skipped. */
 static bool add_applied(struct probe *probe)
 {
     probe->unlogged = (struct position){0};
-    for (unsigned i = 0; i < probe->applied.count; i++)
-        if (!position_contains(&probe->executed,
-                               &(struct position){.count = 1, .items = {probe->applied.items[i]}}))
+    for (unsigned i = 0; i < probe->applied.count; i++) {
+        struct position one = {.count = 1, .items = {probe->applied.items[i]}};
+        bool logged = position_contains(&probe->executed, &one);
+
+        one.items[0].sequence = 1;
+        if (!logged && position_has_passed(&probe->executed, &one))
             probe->unlogged.items[probe->unlogged.count++] = probe->applied.items[i];
+    }
     return position_merge(&probe->executed, &probe->applied);
 }
 
@@ -230,8 +234,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
         return code;
     /* a part of `executed`, so it fits if that does */
     position_format(&adapter->own.passed, probed->own_passed, sizeof probed->own_passed);
-    if (!probe.replica.configured)
-        position_format(&probe.unlogged, probed->unlogged, sizeof probed->unlogged);
+    position_format(&probe.unlogged, probed->unlogged, sizeof probed->unlogged);
     probed->waiting_commits = probe.status.waiting;
     probed->acknowledging_clients = probe.status.clients;
     probed->acknowledgements_sent = probe.status.sent;
@@ -328,6 +331,7 @@ const struct adapter_kind adapter_mariadb = {
     .intruder = "SHOW BINLOG EVENTS shows the statement, and `mhactl check` names the accounts that may "
                 "write under read_only",
     .expel = mariadb_expel,
+    .number_on = sql_number_on,
     .operations = {[DB_OP_CLOSE] = sql_close,
                    [DB_OP_FREEZE] = mariadb_freeze,
                    [DB_OP_DRAIN] = sql_drain,

@@ -21,7 +21,7 @@ extern const struct sql_status_names mariadb_status_names;
 /* mariadb_replica.c */
 adapter_operation mariadb_freeze;
 adapter_operation mariadb_follow;
-void mariadb_number_on(struct session *session);
+enum error_code mariadb_number_on(struct session *session, struct error *err);
 enum error_code mariadb_executed(struct session *session, struct position *out, struct error *err);
 
 /* mariadb_scan.c */

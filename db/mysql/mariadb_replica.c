@@ -24,8 +24,6 @@
 #define DIAL_TIMEOUT_S "1"
 #define SOURCE_TIMEOUT_S 1u
 
-enum which_position { LOGGED_POSITION, APPLIED_POSITION };
-
 /* gtid_binlog_pos, gtid_slave_pos and gtid_binlog_state, in this order, without what changed no data. */
 static enum error_code ask_positions(struct session *session, struct position out[3], struct error *err)
 {
@@ -135,49 +133,59 @@ static enum error_code start_applier(struct adapter *adapter, struct session *se
     return session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err);
 }
 
-/* Sets gtid_slave_pos to the newest of gtid_binlog_pos and itself, per domain, if the one that is named is behind
- * the other. */
-static enum error_code level_positions(struct session *session, enum which_position lagging,
-                                       struct error *err)
+/* Per domain the newer of gtid_binlog_pos and gtid_slave_pos, which have one item for each. */
+static void merge_newest(const struct position positions[2], struct position *merged)
 {
-    struct position positions[3], merged = {0};
-    char text[PROBE_POSITION_BYTES];
-
-    TRY(ask_positions(session, positions, err));
-    /* gtid_slave_pos has one item per domain, whichever server wrote it. */
+    *merged = (struct position){0};
     for (unsigned which = 0; which < 2; which++) {
         for (unsigned i = 0; i < positions[which].count; i++) {
             const struct position_item *item = &positions[which].items[i];
             unsigned j = 0;
-            while (j < merged.count && merged.items[j].domain != item->domain)
+            while (j < merged->count && merged->items[j].domain != item->domain)
                 j++;
-            if (j == merged.count)
-                merged.items[merged.count++] = *item;
-            else if (item->sequence > merged.items[j].sequence)
-                merged.items[j] = *item;
+            if (j == merged->count)
+                merged->items[merged->count++] = *item;
+            else if (item->sequence > merged->items[j].sequence)
+                merged->items[j] = *item;
         }
     }
-    if (position_is_level(&positions[lagging], &merged))
-        return ERR_OK;
-    if (!position_format(&merged, text, sizeof text))
+}
+
+static enum error_code set_applied(struct session *session, const struct position *applied, struct error *err)
+{
+    char text[PROBE_POSITION_BYTES];
+
+    if (!position_format(applied, text, sizeof text))
         return error_set(err, ERR_REFUSED, "the server's GTID state is too long");
     return session_run(session, STATEMENT_SET_APPLIED, ARGUMENTS(text), err);
 }
 
-/* An old primary's own log counts as applied. */
+/* An old primary's own log counts as applied: gtid_slave_pos becomes the newest of it and the log's end, per
+ * domain. */
 static enum error_code count_own_log(struct session *session, struct error *err)
 {
-    return level_positions(session, APPLIED_POSITION, err);
+    struct position positions[3], merged;
+
+    TRY(ask_positions(session, positions, err));
+    merge_newest(positions, &merged);
+    return position_is_level(&positions[1], &merged) ? ERR_OK : set_applied(session, &merged, err);
 }
 
 /* RESET MASTER begins the numbers again and keeps gtid_slave_pos, which every copy then takes for its position.
- * Setting that moves the server's counter beyond it. */
-void mariadb_number_on(struct session *session)
+ * Setting that moves the server's counters beyond it. A domain that only gtid_slave_pos has is out of use. */
+enum error_code mariadb_number_on(struct session *session, struct error *err)
 {
-    struct error err;
+    struct position positions[3], merged;
+    bool lags;
 
-    if (level_positions(session, LOGGED_POSITION, &err) != ERR_OK)
-        log_warning("its next GTIDs may be lower than its gtid_slave_pos: %s", err.text);
+    TRY(ask_positions(session, positions, err));
+    merge_newest(positions, &merged);
+    lags = positions[0].count == 0 && merged.count > 0;
+    for (unsigned i = 0; i < positions[0].count; i++) /* `merged` begins with the same domains */
+        lags = lags || positions[0].items[i].sequence < merged.items[i].sequence;
+    if (lags && set_applied(session, &merged, err) != ERR_OK)
+        return error_prefix(err, "its next GTIDs may be lower than its gtid_slave_pos");
+    return ERR_OK;
 }
 
 /* Whoever was the primary until now follows the next one soon, which waits for it to have the epoch record.

@@ -126,8 +126,8 @@ struct sql_kind {
     enum error_code (*end_replica)(struct session *session, struct error *err);
     /* NULL: not needed. Its replication is over, all that it received is applied, nothing is written yet. */
     enum error_code (*leave_replication)(struct session *session, struct error *err);
-    /* NULL: not needed. Without replication: its next GTIDs lie beyond all that it has applied. A failure is logged. */
-    void (*number_on)(struct session *session);
+    /* NULL: not needed. Without replication: its next GTIDs lie beyond all that it has applied. */
+    enum error_code (*number_on)(struct session *session, struct error *err);
     /* Writable for clients, confirmed. */
     enum error_code (*writable)(struct session *session, struct error *err);
     /* NULL: not needed. What this session writes is not logged, or is again. */
@@ -342,6 +342,7 @@ void sql_note_gtid_reset(struct adapter *adapter, uint64_t since_us, bool unnote
 void sql_write_gtid_reset(struct adapter *adapter, struct session *session);
 /* Writes the pending notes between two operations. */
 enum error_code sql_write_notes(struct adapter *adapter, struct error *err);
+enum error_code sql_number_on(struct adapter *adapter, struct error *err); /* needs sql_kind.number_on */
 
 /* sql_probe.c */
 

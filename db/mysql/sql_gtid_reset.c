@@ -128,8 +128,6 @@ static enum error_code write_gtid_reset(struct adapter *adapter, struct session 
     code = sql_begin_own_write(adapter, session, err);
     if (code == ERR_OK)
         code = sql_wait_briefly(session, true, err);
-    if (code == ERR_OK && adapter->sql->number_on)
-        adapter->sql->number_on(session);
     if (code == ERR_OK)
         code = write_unlogged(adapter, session, err);
     sql_wait_briefly(session, false, &ignored);
@@ -154,4 +152,17 @@ enum error_code sql_write_notes(struct adapter *adapter, struct error *err)
 
     TRY(sql_ops_unswept(adapter, &session, err));
     return write_gtid_reset(adapter, session, err);
+}
+
+enum error_code sql_number_on(struct adapter *adapter, struct error *err)
+{
+    struct session *session;
+    struct error ignored;
+    enum error_code code;
+
+    TRY(sql_ops_unswept(adapter, &session, err));
+    TRY(sql_wait_briefly(session, true, err));
+    code = adapter->sql->number_on(session, err);
+    sql_wait_briefly(session, false, &ignored);
+    return code;
 }

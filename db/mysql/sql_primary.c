@@ -226,8 +226,8 @@ static enum error_code promote_server(struct adapter *adapter, struct session *s
     }
     if (code != ERR_OK)
         return code;
-    if (adapter->sql->number_on)
-        adapter->sql->number_on(session);
+    if (adapter->sql->number_on && adapter->sql->number_on(session, err) != ERR_OK)
+        log_warning("%s", err->text); /* no reason to stay without a primary */
     if (written == epoch) {
         TRY(adapter->sql->rule(session, acks, err));
         return adapter->sql->log_end(session, call->position, sizeof call->position, err);

@@ -150,8 +150,8 @@ def count_old(node):
     return node.server.query("SELECT COUNT(*) AS n FROM shop.writes WHERE note = 'old'")[0]["n"]
 
 
-@pytest.mark.parametrize("written", [100, pytest.param(5, marks=pytest.mark.full)])
-def test_a_replica_was_reset_and_promoted_by_hand_before_the_first_start(make_cluster, written):
+@pytest.mark.parametrize("written, stop", [(100, "STOP SLAVE"), pytest.param(5, "RESET SLAVE ALL", marks=pytest.mark.full)])
+def test_a_replica_was_reset_and_promoted_by_hand_before_the_first_start(make_cluster, written, stop):
     """It keeps its gtid_slave_pos. It would serve its old primary from its own transaction with the next number, or else from its end."""
     cluster = make_cluster(kind="mariadb", rejoin="auto")
     old, new = cluster.data
@@ -163,15 +163,18 @@ def test_a_replica_was_reset_and_promoted_by_hand_before_the_first_start(make_cl
     old.server.query(*("INSERT INTO shop.writes VALUES (%d, 0, 'old')" % -k for k in range(1, 21)))
     settle(new.server, old.server)
     old.server.close_by_hand()
-    new.server.stop_following_by_hand()
-    new.server.query("RESET MASTER", *("INSERT INTO shop.writes VALUES (%d, 0, 'old')" % -k for k in range(21, 21 + written)))
+    new.server.query("STOP SLAVE", stop, "RESET MASTER", *("INSERT INTO shop.writes VALUES (%d, 0, 'old')" % -k for k in range(21, 21 + written)))
     assert cluster.begin(sync_timeout_s=120) is new
     assert count_old(old) == 20 + written
+    hand_over(cluster, old, new)
+    takes_over_whole(cluster, old, new)
+    assert count_old(new) == 20 + written
     assert not cluster.judge()
 
 
 @pytest.mark.full
-def test_reset_of_a_primary_that_has_been_a_replica(make_cluster):
+@pytest.mark.parametrize("alone", [False, True])
+def test_reset_of_a_primary_that_has_been_a_replica(make_cluster, alone):
     """Its gtid_slave_pos is beyond its new numbers, and is no position for a copy."""
     cluster = make_cluster(kind="mariadb", rejoin="auto")
     replica = cluster.begin(pace_ms=20)
@@ -179,7 +182,13 @@ def test_reset_of_a_primary_that_has_been_a_replica(make_cluster):
     replica.server.query("SET gtid_seq_no = 100000", "CREATE TABLE shop.t (k INT)")
     hand_over(cluster, primary, replica)
     cluster.wait_in_sync()
+    if alone:  # nothing makes the agent give an order after the reset
+        replica.power_off()
+        wait_for("it has left the sync set", lambda: not in_sync(cluster, replica), 20)
+        cluster.wait_acknowledged(wire.now_ns(), 15, count=50)
     reset(cluster, primary)
+    if alone:
+        replica.power_on()
     wait_for("it is copied", lambda: "preparing" in replica.host.log("agent"), 60)
     cluster.stop_writer()
     cluster.wait_in_sync(60)
