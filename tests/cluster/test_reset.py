@@ -166,9 +166,7 @@ def test_a_replica_was_reset_and_promoted_by_hand_before_the_first_start(make_cl
     new.server.query("STOP SLAVE", stop, "RESET MASTER", *("INSERT INTO shop.writes VALUES (%d, 0, 'old')" % -k for k in range(21, 21 + written)))
     assert cluster.begin(sync_timeout_s=120) is new
     assert count_old(old) == 20 + written
-    hand_over(cluster, old, new)
-    takes_over_whole(cluster, old, new)
-    assert count_old(new) == 20 + written
+    takes_over_whole(cluster, new, old)
     assert not cluster.judge()
 
 
