@@ -12,7 +12,7 @@
 struct restored {
     int fd; /* to mha4rdb-backup; -1: the data come from the donor */
     struct position position;
-    uint64_t mark; /* of the backup's manifest */
+    uint64_t mark;                 /* of the backup's manifest */
     char directory[DB_PATH_BYTES]; /* where its files go */
 };
 

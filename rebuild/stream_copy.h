@@ -23,8 +23,8 @@ struct stream_taker {
     struct run command;
     uint64_t began_us;
     bool swapping;
-    bool stopped_reading; /* a write to its standard input failed */
-    bool unsettled;       /* given up after it had the whole stream: whether it swaps is not known */
+    bool stopped_reading;        /* a write to its standard input failed */
+    bool unsettled;              /* given up after it had the whole stream: whether it swaps is not known */
     char runs_in[DB_PATH_BYTES]; /* the server's data directory before the copy; "": it was down */
     char directory[DB_PATH_BYTES];
     char log_file[256];
