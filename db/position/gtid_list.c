@@ -1,7 +1,6 @@
 /* MariaDB's positions. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "db/position/kinds.h"
@@ -94,26 +93,6 @@ bool position_merge_gtid_list(struct position *into, const struct position *from
         if (!add_item(into, &from->items[i]))
             return false;
     return true;
-}
-
-/* Of two servers with one number, the first counts as the newest, as everywhere. */
-static int logged_order(const void *left, const void *right)
-{
-    const struct position_item *a = left, *b = right;
-
-    if (a->domain != b->domain)
-        return item_order(a, b);
-    if (a->sequence != b->sequence)
-        return a->sequence < b->sequence ? -1 : 1;
-    return item_order(b, a);
-}
-
-bool position_format_state(const struct position *state, char *text, size_t size)
-{
-    struct position logged = *state;
-
-    qsort(logged.items, logged.count, sizeof *logged.items, logged_order);
-    return position_format(&logged, text, size);
 }
 
 int position_print_gtid_list(const struct position *position, unsigned i, char *text, size_t size)

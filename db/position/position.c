@@ -1,5 +1,6 @@
 #include "db/position/position.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "db/position/kinds.h"
@@ -94,6 +95,26 @@ bool position_format(const struct position *position, char *text, size_t size)
         used += (size_t)length;
     }
     return true;
+}
+
+/* Of two servers with one number, the first counts as the newest, as everywhere. */
+static int logged_order(const void *left, const void *right)
+{
+    const struct position_item *a = left, *b = right;
+
+    if (a->domain != b->domain)
+        return a->domain < b->domain ? -1 : 1;
+    if (a->sequence != b->sequence)
+        return a->sequence < b->sequence ? -1 : 1;
+    return (a->server < b->server) - (a->server > b->server);
+}
+
+bool position_format_state(const struct position *state, char *text, size_t size)
+{
+    struct position logged = *state;
+
+    qsort(logged.items, logged.count, sizeof *logged.items, logged_order);
+    return position_format(&logged, text, size);
 }
 
 bool position_of_writer(const struct position *whole, const struct position *record, struct position *out)
