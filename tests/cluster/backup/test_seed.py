@@ -12,6 +12,7 @@ import pytest
 
 from bed.backup import SERVICE, Backups
 from bed.host import wait_for
+from steps import caught_up
 from tiers import SERVERS
 
 pytestmark = pytest.mark.full
@@ -48,6 +49,7 @@ def begin(make_cluster, kind):
 
 def switch_over(cluster, old):
     cluster.wait_in_sync()
+    caught_up(cluster, cluster.other(old))
     result = cluster.mhactl("switchover", node=old)
     assert result.returncode == 0, result.stdout + result.stderr
     cluster.wait_primary(but=old)
