@@ -43,7 +43,7 @@ if [[ $kind == mariadb ]]; then
     mariadb-backup --prepare "--target-dir=$into" --innodb-undo-directory=. \
         "--innodb-data-file-path=$(word innodb_data_file_path "$detail")" 2>log || fail "$(tail log)"
     # This rolls back what had not quite committed, and always exits with an error.
-    "${start[@]}" --tc-heuristic-recover=ROLLBACK "--log-bin=$work/unused" 2>log || :
+    "${start[@]}" --tc-heuristic-recover=ROLLBACK --innodb-lock-wait-timeout=1 "--log-bin=$work/unused" 2>log || :
 else
     unpack base "$into" tar -xif - --no-same-owner --no-overwrite-dir -C "$into"
 fi

@@ -258,31 +258,31 @@ static enum error_code write_account(struct scratch *scratch, struct error *err)
     return code;
 }
 
-/* `option` and `another` may be NULL. */
-static enum error_code launch_server(struct scratch *scratch, const char *option, const char *another,
-                                     struct error *err)
+/* `options`: at most three, then NULL. */
+static enum error_code launch_server(struct scratch *scratch, const char *const *options, struct error *err)
 {
-    const char *argv[7] = {scratch->program,
+    const char *argv[8] = {scratch->program,
                            SPRINTF("--defaults-file=%s/" OPTIONS, scratch->order->directory),
                            SPRINTF("--datadir=%s", scratch->order->directory)};
     unsigned count = 3;
 
     if (geteuid() == 0)
         argv[count++] = "--user=root";
-    argv[count++] = option;
-    argv[count] = another;
+    while (*options)
+        argv[count++] = *options++;
     return tool_start(&scratch->server, &(struct run_order){.argv = argv}, err);
 }
 
 /* MariaDB's copy can hold transactions that were about to commit and are in no log yet (see mariadb-receive).
  * XA transactions stay prepared. The server that does this always exits with an error. In a crashed server's
- * own files, any such transaction may have been acknowledged. */
+ * own files, any such transaction may have been acknowledged. 11.8 first reads mysql.gtid_slave_pos, where it
+ * waits in vain for an applier's lock. */
 static enum error_code roll_back_unlogged(struct scratch *scratch, struct error *err)
 {
-    enum error_code code = launch_server(scratch,
-                                         scratch->use == SCRATCH_RECOVERS ? "--tc-heuristic-recover=COMMIT"
-                                                                          : "--tc-heuristic-recover=ROLLBACK",
-                                         "--log-bin=" SCRATCH_FOLDER "/log", err);
+    const char *const options[] = {scratch->use == SCRATCH_RECOVERS ? "--tc-heuristic-recover=COMMIT"
+                                                                    : "--tc-heuristic-recover=ROLLBACK",
+                                   "--log-bin=" SCRATCH_FOLDER "/log", "--innodb-lock-wait-timeout=1", NULL};
+    enum error_code code = launch_server(scratch, options, err);
 
     if (code == ERR_OK)
         code = wait_for_end(scratch, &scratch->server, err);
@@ -300,7 +300,7 @@ enum error_code scratch_start(struct scratch *scratch, struct error *err)
         return error_set(err, ERR_IO, "%s: %s", scratch->order->directory, strerror(errno));
     if (scratch->use == SCRATCH_READS) { /* it must not store an account */
         TRY(write_options(scratch, err));
-        return launch_server(scratch, "--skip-grant-tables", NULL, err);
+        return launch_server(scratch, (const char *[]){"--skip-grant-tables", NULL}, err);
     }
     code = write_options(scratch, err);
     if (code == ERR_OK)
@@ -308,7 +308,7 @@ enum error_code scratch_start(struct scratch *scratch, struct error *err)
     if (code == ERR_OK && scratch->mariadb && scratch->use != SCRATCH_REVIVES)
         code = roll_back_unlogged(scratch, err);
     snprintf(init, sizeof init, "--init-file=%s/" INIT, scratch->order->directory);
-    return code == ERR_OK ? launch_server(scratch, init, NULL, err) : code;
+    return code == ERR_OK ? launch_server(scratch, (const char *[]){init, NULL}, err) : code;
 }
 
 enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error *err)

@@ -405,6 +405,20 @@ def test_the_state_of_each_writer_comes_along(make_node):
     assert sorted(third.position().split(",")) == sorted(second.position().split(","))
 
 
+@pytest.mark.full
+@pytest.mark.kinds("mariadb")
+def test_a_copy_with_an_appliers_open_transaction(pair):
+    """11.8 reads mysql.gtid_slave_pos before it rolls that back, and waits for the lock."""
+    primary, replica = pair
+    with primary.server.root() as c:
+        c.execute("BEGIN")
+        c.execute("INSERT INTO mysql.gtid_slave_pos VALUES (9, 1, 9, 1)")
+        primary.server.query("FLUSH NO_WRITE_TO_BINLOG ENGINE LOGS")
+        began = time.monotonic()
+        replica.receive(primary).done()
+        assert time.monotonic() - began < 40, "it has waited for innodb_lock_wait_timeout"
+
+
 @pytest.mark.kinds("mariadb")
 def test_a_copy_does_not_serve_one_that_ends_before_it(make_node):
     """The server takes the last item of its GTID state for the last transaction. Here the earlier writer has the higher server_id."""
