@@ -9,6 +9,7 @@
 #include "db/mysql/connection.h"
 #include "db/mysql/mariadb.h"
 #include "db/password.h"
+#include "db/position/errant.h"
 
 #define FOLLOW_DRAIN_US 30000000
 #define RECEIVER_STOP_TRIES 3
@@ -133,57 +134,46 @@ static enum error_code start_applier(struct adapter *adapter, struct session *se
     return session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err);
 }
 
-/* Per domain the newer of gtid_binlog_pos and gtid_slave_pos, which have one item for each. */
-static void merge_newest(const struct position positions[2], struct position *merged)
+/* gtid_slave_pos becomes, per domain, the newer of itself and gtid_binlog_pos. `even_if_it_is`: it is set anyway. */
+static enum error_code set_applied(struct session *session, const struct position positions[2],
+                                   bool even_if_it_is, struct error *err)
 {
-    *merged = (struct position){0};
-    for (unsigned which = 0; which < 2; which++) {
-        for (unsigned i = 0; i < positions[which].count; i++) {
-            const struct position_item *item = &positions[which].items[i];
-            unsigned j = 0;
-            while (j < merged->count && merged->items[j].domain != item->domain)
-                j++;
-            if (j == merged->count)
-                merged->items[merged->count++] = *item;
-            else if (item->sequence > merged->items[j].sequence)
-                merged->items[j] = *item;
-        }
-    }
-}
-
-static enum error_code set_applied(struct session *session, const struct position *applied, struct error *err)
-{
+    struct position newest = positions[0];
     char text[PROBE_POSITION_BYTES];
+    bool fits = errant_take_newer(&newest, &positions[1]);
 
-    if (!position_format(applied, text, sizeof text))
+    if (fits && !even_if_it_is && position_is_level(&positions[1], &newest))
+        return ERR_OK;
+    if (!fits || !position_format(&newest, text, sizeof text))
         return error_set(err, ERR_REFUSED, "the server's GTID state is too long");
     return session_run(session, STATEMENT_SET_APPLIED, ARGUMENTS(text), err);
 }
 
-/* An old primary's own log counts as applied: gtid_slave_pos becomes the newest of it and the log's end, per
- * domain. */
+/* An old primary's own log counts as applied. */
 static enum error_code count_own_log(struct session *session, struct error *err)
 {
-    struct position positions[3], merged;
+    struct position positions[3];
 
     TRY(ask_positions(session, positions, err));
-    merge_newest(positions, &merged);
-    return position_is_level(&positions[1], &merged) ? ERR_OK : set_applied(session, &merged, err);
+    return set_applied(session, positions, false, err);
 }
 
 /* RESET MASTER begins the numbers again and keeps gtid_slave_pos, which every copy then takes for its position.
  * Setting that moves the server's counters beyond it. A domain that only gtid_slave_pos has is out of use. */
 enum error_code mariadb_number_on(struct session *session, struct error *err)
 {
-    struct position positions[3], merged;
+    struct position positions[3];
     bool lags;
 
     TRY(ask_positions(session, positions, err));
-    merge_newest(positions, &merged);
-    lags = positions[0].count == 0 && merged.count > 0;
-    for (unsigned i = 0; i < positions[0].count; i++) /* `merged` begins with the same domains */
-        lags = lags || positions[0].items[i].sequence < merged.items[i].sequence;
-    if (lags && set_applied(session, &merged, err) != ERR_OK)
+    lags = positions[0].count == 0 && positions[1].count > 0;
+    for (unsigned i = 0; i < positions[0].count; i++) {
+        struct position next = {.count = 1, .items = {positions[0].items[i]}};
+
+        next.items[0].sequence++;
+        lags = lags || position_has_passed(&positions[1], &next);
+    }
+    if (lags && set_applied(session, positions, true, err) != ERR_OK)
         return error_prefix(err, "its next GTIDs may be lower than its gtid_slave_pos");
     return ERR_OK;
 }
