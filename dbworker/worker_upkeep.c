@@ -199,7 +199,9 @@ static void on_upkeep_done(void *context)
     if (failure[0] && strcmp(failure, outcome->failure) != 0)
         log_warning("%s", failure);
     snprintf(outcome->failure, sizeof outcome->failure, "%s", failure);
-    outcome->again_us = clock_now_us() + (failure[0] ? FAILED_AGAIN_US : AGAIN_US);
+    /* The orders that follow a reset can interrupt it, and the replicas are about to be copied. */
+    outcome->again_us =
+        clock_now_us() + (failure[0] && upkeep->job != UPKEEP_NUMBERS ? FAILED_AGAIN_US : AGAIN_US);
 }
 
 static void begin_upkeep(struct worker *worker, enum upkeep_job job)
