@@ -49,7 +49,7 @@ class Rivals:
         self.folder = bench.cluster.client.directory("rivals", 0)
         self.environment = "export RESTIC_PASSWORD=bench RESTIC_REPOSITORY=$0/restic RESTIC_CACHE_DIR=$0/cache; cd $0; "
         self.table = '%s/%s' % (self.server.datadir, "base" if bench.cluster.kind == "postgresql" else "shop")
-        self.tar = "tar -c --sort=name --mtime=@0 -C %s . | " % self.table
+        self.tar = "{ tar -c --sort=name --mtime=@0 -C %s . || [ $? = 1 ]; } | " % self.table  # 1: the server wrote to a file meanwhile
         self.run("restic init")
         self.full = {"restic": self.restic(), "rdiff": int(self.run(self.tar + "zstd -1 | wc -c"))}
         self.run(self.tar + "rdiff --block-size=8192 signature - signature")
