@@ -13,6 +13,8 @@
  * - Switching on sets the state ON at once, with no need for a write to be acknowledged first: from that
  *   moment every commit waits. For raising that is what counts; a status that had fallen OFF by a timeout of
  *   acks = 0 is thereby on again.
+ * - A commit that was logged before that moment, and comes to its wait after it, does not wait, and is counted as
+ *   not acknowledged. The raise is done only when those have passed, or they would look like a breach.
  * - The same sequence where acks = 1 is in force already would release commits that wait: then nothing may be
  *   touched.
  * - Switching off waits, deaf to KILL, for the acknowledgement receiver to end, and wakes it through a pipe whose
@@ -29,7 +31,7 @@
 #define RELEASE_US 1000000
 
 struct rule {
-    bool enabled, wait_no_replica, after_sync, status_on;
+    bool enabled, wait_no_replica, after_sync, status_on, closed;
     uint64_t timeout_ms;
 };
 
@@ -49,6 +51,7 @@ static enum error_code ask_rule(struct session *session, struct rule *rule, stru
     rule->timeout_ms = row[1] ? strtoull(row[1], NULL, 10) : 0;
     rule->wait_no_replica = row[2] && strcmp(row[2], "1") == 0;
     rule->after_sync = row[3] && strcmp(row[3], "AFTER_SYNC") == 0;
+    rule->closed = sql_truth(row[4]);
     rule->status_on = status.source_on;
     mysql_free_result(result);
     return code;
@@ -93,6 +96,24 @@ static enum error_code release_waiting_commits(struct session *session, struct e
             return error_set(err, ERR_TIMEOUT, "%u commits still wait though semi-sync is off",
                              status.waiting);
         sql_pause_us(200);
+    }
+    return ERR_OK;
+}
+
+/* Commits pass in the order of the log, so the first one that waits or is acknowledged shows it. A long statement
+ * on an otherwise idle server leaves it unknown, which is no reason to fail. */
+static enum error_code await_earlier_commits(struct session *session, struct error *err)
+{
+    uint64_t until_us = clock_now_us() + RELEASE_US, pause_us = 500, committing;
+    struct semi_sync_status first, now;
+
+    TRY(sql_semi_sync_status(&mariadb_status_names, session, &first, err));
+    for (now = first; !now.waiting && now.acknowledged == first.acknowledged && clock_now_us() < until_us;) {
+        TRY(session_ask_number(session, STATEMENT_MAY_BE_COMMITTING, NO_ARGUMENTS, &committing, err));
+        if (!committing)
+            break;
+        sql_pause_longer(&pause_us);
+        TRY(sql_semi_sync_status(&mariadb_status_names, session, &now, err));
     }
     return ERR_OK;
 }
@@ -168,5 +189,5 @@ enum error_code mariadb_rule(struct session *session, unsigned acks, struct erro
                          "wait_no_slave %d, status %d",
                          rule.enabled, (unsigned long long)rule.timeout_ms, rule.wait_no_replica,
                          rule.status_on);
-    return ERR_OK;
+    return acks && !rule.closed ? await_earlier_commits(session, err) : ERR_OK;
 }

@@ -166,11 +166,15 @@ const struct dialect_row mariadb_statements[] = {
 
     {STATEMENT_RULE_ASK, ANY,
      "SELECT @@global.rpl_semi_sync_master_enabled, @@global.rpl_semi_sync_master_timeout, "
-     "@@global.rpl_semi_sync_master_wait_no_slave, @@global.rpl_semi_sync_master_wait_point"},
+     "@@global.rpl_semi_sync_master_wait_no_slave, "
+     "@@global.rpl_semi_sync_master_wait_point, " MARIADB_IS_READ_ONLY},
     {STATEMENT_SEMI_SYNC_OFF, ANY, "SET GLOBAL rpl_semi_sync_master_enabled = 0"},
     {STATEMENT_SEMI_SYNC_ON, ANY, "SET GLOBAL rpl_semi_sync_master_enabled = 1"},
     {STATEMENT_WAITING_ASK, ANY,
      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for semi-sync ACK%'"},
+    /* No state tells it for all kinds of statement. */
+    {STATEMENT_MAY_BE_COMMITTING, ANY,
+     "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO NOT RLIKE '^ *(SELECT|SHOW)'"},
     /* Seen on 10.11 after cuts that carried one way: a killed dump thread waits in Ack_receiver::remove_slave
        for the acknowledgement receiver, which sleeps as there is no replica; every later dump thread of the
        same replica waits for the killed one to end. Switching semi-sync off wakes it. Seen each time, too,

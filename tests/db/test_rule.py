@@ -1,5 +1,8 @@
 """The commit rule, with a replica that follows and under load."""
 
+import contextlib
+import ctypes
+import os
 import threading
 import time
 
@@ -37,6 +40,42 @@ def test_raise_and_lower_under_load(apart):
     assert len(told) > 100
     log = open(first.server.log).read()
     print("timeouts of acks = 0 in the log:", log.count("Timeout waiting"), "for", len(told), "commits")
+
+
+@contextlib.contextmanager
+def suspended(thread):
+    """One thread of a server stands still, as it may on a busy host."""
+    seize, interrupt, detach, any_child = 0x4206, 0x4207, 17, 0x40000000
+    ptrace = ctypes.CDLL(None).ptrace
+    assert ptrace(seize, thread, None, None) == 0 == ptrace(interrupt, thread, None, None)
+    os.waitpid(thread, any_child)
+    try:
+        yield
+    finally:
+        ptrace(detach, thread, None, None)
+
+
+@pytest.mark.kinds("mariadb")
+def test_a_commit_from_before_a_raise_is_no_breach(apart):
+    """What is logged before the raise and comes to its wait after it is counted as not acknowledged."""
+    first, _second = apart
+    first.ask("set_commit_rule", epoch=3, acks=1)
+    ahead = Writer(first.server, 1)
+    logged = first.wait(lambda o: o["waiting_commits"] == 1) and first.fresh()["executed"]
+    late = Writer(first.server, 2)
+    first.wait(lambda o: o["executed"] != logged)
+    [session] = first.server.query(f"SELECT TID FROM information_schema.PROCESSLIST WHERE ID = {late.connection.thread_id()}")
+    with suspended(int(session["TID"])):
+        first.ask("set_commit_rule", epoch=3, acks=0)
+        ahead.join(10)
+        raising = first.send("set_commit_rule", epoch=3, acks=1)
+        time.sleep(0.5)
+    first.answer(raising, 10)
+    late.join(10)
+    for _ in range(3):
+        seen = first.fresh()
+        assert seen["state"] == "DB_UP" and seen["acks"] == 1 and not seen["unacknowledged_us"]
+    assert ahead.told == late.told == "ok"
 
 
 def test_lowering_releases_what_waits(apart):
