@@ -285,6 +285,9 @@ static void see_connection_lost(struct worker *worker)
             worker->has_probed = false;
             worker_set_state(worker, MHA__DB_STATE__DB_DOWN, "nothing listens on its socket");
             worker_report(worker, clock_now_us());
+        } else if (waits) {
+            report_at_pace(worker,
+                           clock_now_us()); /* a shutdown may take longer than the agent waits for a word */
         }
     } else if (pid && pid != worker->server.pid) {
         worker_attach(worker, pid); /* another server took the socket over */
