@@ -92,7 +92,7 @@ def health_comparisons() -> list[str]:
 
 # These may only fall. What differs between servers belongs in db/profile.c, db/kind.c or a server's own folder, and new logic in C.
 SERVER_TESTS = 117
-LIBEXEC_LINES = 2034
+LIBEXEC_LINES = 2033
 
 
 def risen_counts() -> list[str]:

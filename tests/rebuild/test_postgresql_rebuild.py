@@ -516,6 +516,25 @@ def test_tablespaces_and_a_linked_pg_wal_stay_where_they_are(nodes, how):
 
 
 @full
+@pytest.mark.parametrize("place", ["tablespace", "pg_wal", "data"])
+def test_what_is_not_the_servers_outlives_a_rebuild(nodes, place):
+    """As what pg_upgrade leaves in a tablespace, or an archive beside the WAL. pg_rewind deletes all that the donor lacks."""
+    old, new = nodes(), nodes()
+    wal, there = move_wal(old), old.folder("space")
+    serve(old, statements=[f"CREATE TABLESPACE far LOCATION '{there}'", "ALTER TABLE orders SET TABLESPACE far"])
+    new.start()
+    os.symlink(new.folder("space"), new.path("pg_tblspc", *os.listdir(old.path("pg_tblspc"))))
+    new.receive(old).done()
+    new.follow(old)
+    fail_over(old, new, "INSERT INTO orders VALUES (777001)")
+    folder = {"tablespace": there + "/PG_12_201909212", "pg_wal": wal + "/archive", "data": old.path("pg_archive")}[place]
+    subprocess.run(["cp", "-a", old.path("pg_xact"), folder], check=True)
+    old.receive(new).done()
+    assert os.listdir(folder) == ["0000"]
+    check_rejoins(old, new)
+
+
+@full
 def test_a_linked_folder_is_refused_before_anything_is_changed(forked):
     old, new = forked
     os.rename(old.path("pg_xact"), os.path.join(old.server.dir, "xact"))
