@@ -83,6 +83,30 @@ static bool propose_turn(const struct policy_input *input, struct cluster_comman
     return true;
 }
 
+/* Only the primary writes on its timeline, so a node that is beyond it there has another's WAL, or none. Positions stop
+ * showing that when the primary has caught up, and until then the node outranks all others. */
+static bool propose_overrun(const struct policy_input *input, const struct policy_node *node,
+                            struct cluster_command *command)
+{
+    const Mha__DbObservation *db = policy_fresh_db(input, node), *own = input->db;
+    struct position theirs, ours;
+
+    if (node->self || !node->id || !db || db->state != MHA__DB_STATE__DB_UP || db->receiving ||
+        !policy_serving_here(input) || !own || !own->open || own->view_is_old ||
+        own->observed_us <= node->reported_us || policy_gtid_resets_differ(input, db) ||
+        policy_doubt(input, node) || cluster_exclusion_find(input->state, node->id) ||
+        !position_parse(own->executed, &ours) || ours.kind != POSITION_TIMELINE ||
+        !position_parse(db->received, &theirs) || position_compare(&theirs, &ours) != POSITION_AHEAD ||
+        theirs.timelines[theirs.count - 1].timeline != ours.timelines[ours.count - 1].timeline)
+        return false;
+    *command = (struct cluster_command){.kind = COMMAND_DOUBT};
+    name_doubt(&command->doubt, node);
+    snprintf(
+        command->doubt.reason, sizeof command->doubt.reason,
+        "it was ahead of the primary on that one's timeline, as after pg_resetwal or a promotion by hand");
+    return true;
+}
+
 void policy_record_doubts(const struct policy_input *input, struct policy_output *output)
 {
     if (input->state->level < LEVEL_DOUBT || !input->raft->ready || input->proposal_pending ||
@@ -92,7 +116,8 @@ void policy_record_doubts(const struct policy_input *input, struct policy_output
         output->propose = propose_forgetting(input, &output->command);
     for (unsigned i = 0; i < input->node_count && !output->propose; i++)
         output->propose = propose_inheritance(input, &input->nodes[i], &output->command) ||
-                          propose_claim(input, &input->nodes[i], &output->command);
+                          propose_claim(input, &input->nodes[i], &output->command) ||
+                          propose_overrun(input, &input->nodes[i], &output->command);
     if (!output->propose)
         output->propose = propose_turn(input, &output->command);
 }

@@ -9,6 +9,7 @@ from bed import rows, wire
 from bed.host import wait_for
 from bed.paste import Operator
 from bed.postgresql import not_as_root, tool
+from bed.server import as_user
 from cures import look
 from members import member, wait_non_member, wipe
 from steps import force, in_sync, no_primary_for, rewrite, stop_agent, told
@@ -200,3 +201,33 @@ def test_a_damaged_page_on_a_postgresql_standby(make_cluster):
     follow_remedy(cluster, primary, standby)
     assert standby.server.value("SELECT sum(k) FROM shop.t") == 5050
     assert cluster.judge() == []
+
+
+@FULL
+def test_a_standby_was_revived_with_pg_resetwal(make_cluster):
+    """Its position is then beyond all others', whatever it lacks."""
+    cluster = make_cluster(kind="postgresql", data=("db1", "db2", "db3"), arbiter=None, rejoin="manual")
+    primary = cluster.begin()
+    cluster.wait_feature_level(6)
+    reset, sound = cluster.others(primary)
+    reset.host.stop("agent")
+    reset.host.stop("database")
+    wait_for("it has left the sync set", lambda: not in_sync(cluster, reset), 30)
+    cluster.wait_acknowledged(wire.now_ns(), count=50)
+    os.unlink(os.path.join(reset.server.datadir, "standby.signal"))
+    wal = max(name for name in os.listdir(os.path.join(primary.server.datadir, "pg_wal")) if len(name) == 24)
+    subprocess.run([*as_user(cluster.run), *not_as_root(cluster.run), tool("pg_resetwal"), "-f", "-l", "%s%08X" % (wal[:16], int(wal[16:], 16) + 40),
+                    reset.server.datadir], check=True, cwd="/")
+    reset.server.start_open()  # it would not start as a standby before that
+    reset.host.stop("database")
+    reset.host.start("agent")
+    wait_for("it is compared", lambda: told(cluster, reset, ["mhactl rebuild"], primary), 60)
+    cluster.wait_acknowledged(wire.now_ns(), count=200)
+    primary.power_off()
+    assert cluster.wait_primary(30, but=primary) is sound
+    wait_doubt(cluster, reset, "pg_resetwal")
+    primary.power_on()
+    done = cluster.mhactl("rebuild", "--node", reset.name, "--discard", "--watch", node=sound, timeout_s=120)
+    assert done.returncode == 0, done.stdout + done.stderr
+    wait_for("it is in sync", lambda: in_sync(cluster, reset), 60)
+    assert not rows.missing(sound.server, cluster.writes())
