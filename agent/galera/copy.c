@@ -56,21 +56,33 @@ bool galera_may_overwrite(const struct policy_input *input, const struct policy_
 bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct policy_node *node)
 {
     enum galera_data data = galera_data_of(input, node);
+    const struct galera_fork *fork = galera_fork_of(input, node);
 
     if (data == GALERA_DATA_OURS || policy_is_being_restored(input, node) || policy_kept_in_place(node))
         return false;
-    if (data == GALERA_DATA_NONE) /* only a rebuild ends the doubt about what it had */
-        return policy_doubt(input, node) != NULL;
+    if (data == GALERA_DATA_NONE) /* only a rebuild ends the doubt about what it had, or its fork */
+        return policy_doubt(input, node) || (fork && fork->seqno);
     if (input->state->init.discard_others)
         return true;
     if (data ==
         GALERA_DATA_ABANDONED) /* a restore keeps one node's data, and the others never had these rows */
         return !galera_state(input, node)->own_table[0];
-    if (data == GALERA_DATA_SPLIT &&
-        (!galera_fork_of(input, node) || galera_may_have_written(galera_state(input, node))))
+    if (data == GALERA_DATA_SPLIT && (!fork || galera_may_have_written(galera_state(input, node))))
         return false;
-    return (data == GALERA_DATA_DIVERGED || data == GALERA_DATA_SPLIT) &&
-           !galera_fork_of(input, node)->forced && galera_may_overwrite(input, node);
+    return (data == GALERA_DATA_DIVERGED || data == GALERA_DATA_SPLIT) && !fork->forced &&
+           galera_may_overwrite(input, node);
+}
+
+bool galera_rebuild_is_outdated(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct cluster_exclusion *rebuild = galera_rebuild_of(input, node);
+    enum galera_data data;
+
+    if (!rebuild || rebuild->by_operator || !galera_waiting(input, node))
+        return false;
+    data = galera_data_of(input, node);
+    return (data == GALERA_DATA_OURS || data == GALERA_DATA_DIVERGED || data == GALERA_DATA_FOREIGN) &&
+           !galera_is_rebuilt_unasked(input, node);
 }
 
 enum galera_join galera_join_of(const struct policy_input *input, const struct policy_node *node)

@@ -117,6 +117,17 @@ static bool is_outrun(const struct policy_input *input, const Mha__GaleraState *
     return false;
 }
 
+/* Galera numbers its views from 1 after a bootstrap. This one the log has not ordered, and the keeper has no part in
+ * it, so it may lack acknowledged writes. */
+static bool began_without_keeper(const struct policy_input *input, const Mha__GaleraView *view)
+{
+    const struct galera_record *record = &input->state->galera;
+    const struct policy_node *keeper = policy_find_node(input, record->keeper);
+
+    return view->seqno > record->seqno && view->conf_id <= record->conf_id && !record->unmanaged &&
+           !(keeper && galera_view_has(view, keeper));
+}
+
 /* A member of the recorded view has seen one of its nodes join since. */
 static bool is_vouched_for(const struct policy_input *input, const Mha__GaleraView *view)
 {
@@ -154,7 +165,7 @@ bool galera_has_split(const struct policy_input *input, const struct policy_node
     /* Any other view may be an old one, or have come from a server without an agent. */
     if (!state->by_hand && (fork ? fork->seqno != 0 : record->unmanaged || !is_in_its_view(state)))
         return false;
-    if (is_outrun(input, state))
+    if (is_outrun(input, state) || began_without_keeper(input, state->view))
         return true;
     return !follows_record(input, state->view) &&
            (state->by_hand || fork || !is_vouched_for(input, state->view));

@@ -339,6 +339,8 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
         return text_refuse(why, size, "waiting until %s has taken over", leader->name);
     if (needs_copy(input, self) && !galera_has_donor(input))
         return text_refuse(why, size, "it needs a whole copy, and the data of every donor is in doubt");
+    if (galera_rebuild_is_outdated(input, self))
+        return text_refuse(why, size, "waiting until %s has ended its rebuild", leader->name);
     if (galera_rebuild_of(input, self))
         return true;
     if (galera_is_rebuilt_unasked(input, self) && data == GALERA_DATA_NONE && leader->report->promotable)
@@ -376,6 +378,14 @@ static void join_component(struct policy_galera *since, const struct policy_inpu
     since->rebuild_id = rebuild ? rebuild->id : 0;
 }
 
+/* Nobody has seen that component, which may have any history. So it replaces no data. */
+static void join_unseen(const struct policy_galera *since, const struct policy_input *input,
+                        struct policy_output *output)
+{
+    if (!galera_why_copy(input, input->self) && order_join(since, input, output))
+        output->order.galera.keep_data = true;
+}
+
 static void start_server(struct policy_galera *since, const struct policy_input *input,
                          struct policy_output *output)
 {
@@ -385,10 +395,8 @@ static void start_server(struct policy_galera *since, const struct policy_input 
         join_component(since, input, output);
     else if (galera_unmanaged(input) && !input->state->force.id && !galera_fork_of(input, input->self) &&
              galera_data_of(input, input->self) == GALERA_DATA_OURS &&
-             !galera_rebuild_of(input, input->self) &&
-             galera_join_of(input, input->self) != GALERA_JOIN_NONE &&
-             has_lasted(input, since->waiting_us, UNMANAGED_US))
-        order_join(since, input, output);
+             !galera_rebuild_of(input, input->self) && has_lasted(input, since->waiting_us, UNMANAGED_US))
+        join_unseen(since, input, output);
 }
 
 /* ---- stopping ---- */

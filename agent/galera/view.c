@@ -114,13 +114,18 @@ static bool is_rebuilt(const struct policy_input *input, const struct policy_nod
            node->report->aside_over == rebuild->id;
 }
 
-/* It has stopped short of its fork, or has been rebuilt. */
+/* It has stopped short of its fork, or has been rebuilt. An empty node's disk may only be mounted late, so it keeps
+ * a fork in this history for a rebuild to end, unless this leader never serves, and so orders none. */
 static bool fork_is_over(const struct policy_input *input, const struct policy_node *node)
 {
-    if (galera_waiting(input, node))
-        return galera_data_of(input, node) == GALERA_DATA_OURS ||
-               galera_data_of(input, node) == GALERA_DATA_NONE;
-    return is_rebuilt(input, node);
+    char ignored[POLICY_WHY_BYTES];
+
+    if (!galera_waiting(input, node))
+        return is_rebuilt(input, node);
+    if (galera_data_of(input, node) != GALERA_DATA_NONE)
+        return galera_data_of(input, node) == GALERA_DATA_OURS;
+    return !galera_fork_of(input, node)->seqno ||
+           !galera_is_eligible(input, input->self, ignored, sizeof ignored);
 }
 
 static bool end_forks(const struct policy_input *input, struct galera_record *record)

@@ -79,8 +79,8 @@ HELPER void has_fork(unsigned id, uint64_t seqno, bool forced)
 
 HELPER void is_to_be_rebuilt(unsigned id)
 {
-    w.state.exclusions[w.state.exclusion_count++] =
-        (struct cluster_exclusion){.id = 9, .node = id, .kind = MHA__ASIDE_KIND__ASIDE_REBUILD};
+    w.state.exclusions[w.state.exclusion_count++] = (struct cluster_exclusion){
+        .id = 9, .node = id, .kind = MHA__ASIDE_KIND__ASIDE_REBUILD, .by_operator = true};
 }
 
 /* Three nodes wait at SEQNO. A was the writer, and leads a later term. */

@@ -158,7 +158,10 @@ static void test_unmanaged(void)
     CU_ASSERT_FALSE(may_force(A, false));
     CU_ASSERT_FALSE(joins(A));
     later(3 * E_US);
-    CU_ASSERT(joins(A) && !ORDER.peers[0]);
+    w.input.settings.rejoin_auto = true;
+    CU_ASSERT(joins(A) && !ORDER.peers[0] && ORDER.keep_data);
+    servers[A].unsafe = true;
+    CU_ASSERT_FALSE(joins(A));
 }
 
 static void test_bootstrap(void)
@@ -214,7 +217,6 @@ static void test_the_last_node_is_to_be_rebuilt(void)
     is_synced(A, "ax");
     saw_view(A, ++servers[A].seqno, "ax");
     is_to_be_rebuilt(A);
-    w.state.exclusions[0].by_operator = true;
     commits(A, COMMAND_GALERA);
     turn_of(A);
     CU_ASSERT(!w.out.propose && strstr(w.out.waiting_for, "run: mhactl rebuild --node a --cancel"));
@@ -282,6 +284,24 @@ static void test_old_component(void)
     is_gone(C);
     w.db[A].written_epoch--;
     CU_ASSERT_FALSE(proposes(A, COMMAND_PROMOTE));
+}
+
+static void test_unordered_bootstrap(void)
+{
+    all_stopped("abc");
+    RECORD.keeper = C;
+    RECORD.conf_id = 3;
+    is_gone(C);
+    is_synced(A, "a");
+    saw_view(A, ++servers[A].seqno, "a");
+    servers[A].id = servers[A].view->members[0]->id = (char *)"id";
+    servers[A].cluster_size = 1;
+    servers[A].view->conf_id = 4;
+    CU_ASSERT_FALSE(galera_has_split(&w.input, &w.nodes[A - 1]));
+    servers[A].view->conf_id = 1;
+    CU_ASSERT(galera_has_split(&w.input, &w.nodes[A - 1]));
+    RECORD.keeper = A;
+    CU_ASSERT_FALSE(galera_has_split(&w.input, &w.nodes[A - 1]));
 }
 
 static void test_epoch_record(void)
@@ -365,6 +385,7 @@ int main(void)
         {"a fork outlives later bootstraps", test_forks_stay},
         {"a component of forked nodes does not count, and is stopped", test_forked_component},
         {"a component that was bootstrapped by hand from old data gets no writer", test_old_component},
+        {"nor does one that lacks the last writer", test_unordered_bootstrap},
         {"the keeper changes only after the epoch record", test_epoch_record},
         {"the first start is automatic only if nothing can be lost", test_first_start},
         {"init discards nothing unasked", test_init},

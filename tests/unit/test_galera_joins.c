@@ -353,13 +353,26 @@ static void test_copy_ended_unseen(void)
 {
     a_serves("abc");
     is_to_be_rebuilt(C);
-    w.state.exclusions[0].by_operator = true;
     CU_ASSERT(stops(C));
     w.state.exclusions[0].by_operator = false;
     w.raft.current = false;
     CU_ASSERT(!stops(C) && !w.out.rebuilt);
     w.raft.current = true;
     CU_ASSERT(!stops(C) && w.out.aside_over == w.state.exclusions[0].id);
+}
+
+static void test_disk_mounted_late(void)
+{
+    a_serves("ab");
+    has_fork(C, SEQNO - 1, true);
+    waits_at(C, "", 0);
+    CU_ASSERT_FALSE(joins(C));
+    commits(A, COMMAND_EXCLUSION);
+    CU_ASSERT(RECORD.fork_count == 1 && joins(C) && ORDER.afresh);
+    waits_at(C, OURS, SEQNO);
+    CU_ASSERT_FALSE(joins(C));
+    commits(A, COMMAND_EXCLUSION_END);
+    CU_ASSERT(!joins(C) && health_has(C, "mhactl rebuild --node"));
 }
 
 static void test_dead_applier(void)
@@ -453,6 +466,7 @@ int main(void)
         {"a whole copy goes last, and holds up only other copies", test_one_copy},
         {"a restarted agent lets a rebuild's copy go on", test_copy_goes_on},
         {"a copy that ended while no agent ran is not taken again", test_copy_ended_unseen},
+        {"a disk that is mounted late is neither joined nor replaced", test_disk_mounted_late},
         {"a joiner that applies nothing is stopped", test_dead_applier},
         {"servers that lack only garbd do not wait for it", test_garbd_lost},
         {"after a bootstrap garbd joins first", test_garbd_joins_first},

@@ -1,11 +1,14 @@
 """Who must be heard before a bootstrap, and what an operator can force."""
 
+import os
 import pathlib
+import shutil
+import subprocess
 
 import pytest
 
 from bed import rows, wire
-from bed.galera import Galera
+from bed.galera import SST_PORT, Galera
 from bed.host import wait_for
 from galera_steps import (FULL, Clean, Killed, PowerCut, all_have_applied, begun, bootstraps, ends_well, ends_with_loss, leave_behind,
                           order, position, serves, shown, stay_stopped, wait_for_missing)
@@ -88,6 +91,61 @@ def test_the_last_writers_disk_is_lost(make_cluster):
     assert done.returncode == 0, done.stdout + done.stderr
     ends_with_loss(cluster, since, until)
     assert [node.server.copies() for node in (writer, *others)] == [1, 0, 0]
+
+
+def test_the_last_writers_disk_is_mounted_late(make_cluster):
+    """It looks empty at first, and no copy gets through. Its rows have the numbers of those that came since."""
+    cluster, writer, second, stale = begun(make_cluster)
+    since = all_have_applied(cluster)
+    leave_behind(cluster, stale)
+    writer.server.query("CREATE TABLE shop.own (k INT PRIMARY KEY)")
+    PowerCut.down([writer, second])
+    volume = writer.server.datadir + ".volume"
+    subprocess.run(["cp", "-a", writer.server.datadir, volume], check=True)
+    writer.server.renew()
+    cluster.switch.block_port(SST_PORT, cluster.data)
+    PowerCut.up(cluster.data)
+    wait_for_missing(cluster, cluster.data, writer)
+    ahead, starts, until = cluster.reported(second)["seqno"], writer.server.starts(), wire.now_ns()
+    assert force(cluster, stale, stale).returncode == 0
+    wait_for("it has asked for a copy", lambda: writer.server.starts() > starts and position(stale) > ahead + 100, 90)
+
+    PowerCut.down([writer])
+    shutil.rmtree(writer.server.datadir)
+    os.rename(volume, writer.server.datadir)
+    cluster.switch.unblock()
+    PowerCut.up([writer])
+    cluster.wait_recovered([writer])
+    stay_stopped(cluster, [writer], 5000)
+    assert serves(cluster) is stale  # it lost its component with the joiner, and its shutdown waited for the copy
+    assert pathlib.Path(writer.server.datadir, "shop/own.ibd").exists()
+    for node in (writer, second):
+        assert "mhactl rebuild --node " + node.name in shown(cluster, stale)
+        order(cluster, stale, "rebuild", "--node", node.name, "--watch")
+    ends_with_loss(cluster, since, until)
+
+
+def test_a_member_is_bootstrapped_past_the_launcher(make_cluster):
+    """While the last writer is down, which may have more. Nobody has accepted a loss."""
+    cluster, writer, second, third = begun(make_cluster)
+    all_have_applied(cluster)
+    PowerCut.down(cluster.data)
+    PowerCut.up([second])
+    second.host.stop("agent")
+    second.host.stop("database")
+    grastate(second).write_text(grastate(second).read_text().replace("safe_to_bootstrap: 0", "safe_to_bootstrap: 1"))
+    second.server.start_plain("--wsrep-new-cluster", "--wsrep-start-position=" + second.server.recovered())
+    wait_for("it runs", second.server.component, 60)
+    second.host.start("agent")
+    PowerCut.up([third])
+
+    def stopped():
+        assert not cluster.primary()
+        return not second.server.component()
+    wait_for("it is stopped", stopped, 30, 0.1)
+    PowerCut.up([writer])
+    assert serves(cluster) is not second
+    ends_well(cluster, copied=[second])
 
 
 def test_another_nodes_disk_is_lost(make_cluster):
