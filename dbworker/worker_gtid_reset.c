@@ -188,6 +188,9 @@ void worker_see_gtid_reset(struct worker *worker)
             false; /* not ours yet: whatever its owner does is done before anybody follows it */
         return;
     }
+    /* The previous worker may have ended before it had moved them. */
+    if (!gtid_reset->seen && !probed->read_only && probed->unlogged[0])
+        gtid_reset->numbers_lag = true;
     if (gtid_reset->inherited)
         disown_notes(worker);
     /* The record of its epoch was logged: a log without anything was reset. No probe is one moment: that

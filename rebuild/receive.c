@@ -69,6 +69,16 @@ static void read_known(struct receive *receive, struct position *known)
     *known = (struct position){0};
 }
 
+/* MariaDB: a donor may keep an earlier writer's GTID in a table that only its own agent reads (mariadb_own.c). */
+static bool donor_holds(const struct receive *receive, const struct position *part)
+{
+    struct position theirs = receive->theirs;
+
+    for (unsigned i = 0; part->kind == POSITION_GTID_LIST && i < part->count; i++)
+        errant_add_earlier(&theirs, part->items[i]);
+    return position_contains(&theirs, part);
+}
+
 /* What this server wrote as an earlier primary may come with the copy or never: a replica's receiver drops
  * it. One that does not even start cannot say who it is: then all counts. And what it shares with the primary is not
  * saved, so the copy must bring that back: the primary may be lost meanwhile. */
@@ -81,8 +91,7 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
         is_connected(receive) ? receive->kind->own_part(receive, known, &needed, err) : ERR_OK;
 
     position_intersect(&shared, known);
-    while (code == ERR_OK &&
-           !(position_contains(&receive->theirs, &needed) && position_contains(&receive->theirs, &shared))) {
+    while (code == ERR_OK && !(donor_holds(receive, &needed) && donor_holds(receive, &shared))) {
         if (!told)
             log_notice(
                 "waiting for the donor: it lacks some of the cluster's transactions that this server has");

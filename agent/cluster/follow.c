@@ -232,15 +232,22 @@ static void order_follow(const struct policy_input *input, struct policy_output 
 /* Trying again seldom helps. Positions need not show why: on MariaDB the tail of a server that is the primary
  * once more has lower numbers than what it writes now. */
 static void name_rebuild(const struct policy_input *input, struct policy_output *output,
-                         const struct policy_node *primary)
+                         const struct policy_node *primary, const Mha__DbObservation *theirs)
 {
-    if (policy_cannot_go_on(input->db) && !input->settings.rejoin_auto &&
-        !input->settings.kind->words.rebuild_by_hand &&
-        !cluster_exclusion_find(input->state, input->self->id))
+    if (input->settings.rejoin_auto || input->settings.kind->words.rebuild_by_hand ||
+        cluster_exclusion_find(input->state, input->self->id))
+        return;
+    if (policy_cannot_go_on(input->db))
         policy_set_reason(output,
                           "the log of %s does not continue from its position; if that lasts, run: mhactl "
                           "rebuild --node %s",
                           primary->name, input->self->name);
+    else if (policy_lacks_earlier_gtid(input->db, theirs))
+        policy_set_reason(
+            output,
+            "it lacks an earlier primary's GTID that %s has, as after loading a dump, so it cannot get in "
+            "sync; to copy it, run: mhactl rebuild --node %s",
+            primary->name, input->self->name);
 }
 
 /* It has joined the sync set to put commits in a second site. MariaDB would first apply its backlog, for however long,
@@ -266,7 +273,7 @@ static void adjust_following(struct policy_tracker *tracker, const struct policy
     bool standing_by = should_stand_by(input, theirs);
     bool again = should_repeat_follow(tracker, input, output);
 
-    name_rebuild(input, output, primary);
+    name_rebuild(input, output, primary, theirs);
     /* One that is not connected tells only by which account it is to be: the server itself retries a lost
      * connection. */
     if (!again && (!policy_distinguishes_nodes(input, theirs) ||

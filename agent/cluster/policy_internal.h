@@ -389,6 +389,9 @@ bool policy_needs_copy(const Mha__DbObservation *db, const Mha__DbObservation *p
  * from the next number on, and so leave out what the primary wrote after a RESET MASTER. No mark tells of one that
  * came before the first start. */
 bool policy_stands_before_log(const Mha__DbObservation *db, const Mha__DbObservation *primary);
+/* It has this epoch's record, and has passed a GTID of the primary's that it does not have, as a MariaDB that was loaded
+ * from a dump. Nothing shows whether it has that transaction, so it would never be in sync. */
+bool policy_lacks_earlier_gtid(const Mha__DbObservation *db, const Mha__DbObservation *primary);
 /* It has databases, and no GTID says whose they are: its binary log was off, or its GTIDs were reset. Without
  * a version nothing of it was seen yet. */
 bool policy_is_foreign(const Mha__DbObservation *db);

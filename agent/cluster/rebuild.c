@@ -77,6 +77,24 @@ bool policy_stands_before_log(const Mha__DbObservation *db, const Mha__DbObserva
     return false;
 }
 
+bool policy_lacks_earlier_gtid(const Mha__DbObservation *db, const Mha__DbObservation *primary)
+{
+    struct position own, whole;
+
+    if (!position_parse(db->executed, &own) || !position_parse(primary->executed, &whole) ||
+        whole.kind != POSITION_GTID_LIST || db->written_epoch != primary->written_epoch)
+        return false;
+    for (unsigned i = 0; i < whole.count; i++) {
+        struct position at = {.count = 1, .items = {whole.items[i]}};
+        bool has_it = position_contains(&own, &at);
+
+        at.items[0].sequence++;
+        if (!has_it && position_has_passed(&own, &at))
+            return true;
+    }
+    return false;
+}
+
 bool policy_is_foreign(const Mha__DbObservation *db)
 {
     return db->version[0] && !db->empty && !db->received[0];
@@ -117,9 +135,10 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
     if (policy_has_skipped(input, db))
         return NEED_DIVERGED;
     if (db->source_epoch == input->raft->term && db->source[0])
-        return policy_cannot_go_on(db)                ? NEED_PURGED
-               : policy_has_errant_write(db, primary) ? NEED_DIVERGED
-                                                      : NEED_NONE;
+        return policy_cannot_go_on(db)                  ? NEED_PURGED
+               : policy_has_errant_write(db, primary)   ? NEED_DIVERGED
+               : policy_lacks_earlier_gtid(db, primary) ? NEED_PURGED
+                                                        : NEED_NONE;
     if (policy_is_foreign(db)) /* nothing could save them */
         return input->state->init.id && input->state->init.discard_others ? NEED_DIVERGED : NEED_NONE;
     /* what is still received is newer than any probe of the primary */
@@ -138,6 +157,7 @@ static bool follows_primary(const struct policy_input *input, const struct polic
            db->receiving && db->applying && db->source_epoch == input->state->primary.epoch &&
            !policy_has_trouble(db) && db->lag_ms <= DONOR_LAG_MS && !policy_other_history(input, db) &&
            !policy_gtid_resets_differ(input, db) && !policy_has_skipped(input, db) &&
+           !(open_primary(input) && policy_lacks_earlier_gtid(db, open_primary(input))) &&
            !cluster_exclusion_find(input->state, node->id) && !policy_restore_trouble(input, node) &&
            !policy_doubt(input, node);
 }

@@ -29,6 +29,9 @@ static enum error_code read_place(struct query *own, const char *report, struct 
     if (!position_parse(text, &logged) || !errant_take_newer(at, &logged))
         return error_set(err, ERR_IO, "the server cannot find the copy's position, offset %s of %s", offset,
                          file);
+    if (errant_is_left_from_reset(at, &logged))
+        return error_set(err, ERR_REFUSED, "the copy's position is from before a reset of the GTIDs: %.200s",
+                         report);
     return ERR_OK;
 }
 

@@ -255,6 +255,8 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
         code = sql_acknowledgers(adapter, session, probed, err);
     if (code == ERR_OK && !probed->foreign && (write || probed->read_only))
         code = mariadb_restore_unchanged(session, &adapter->own, err);
+    if (code == ERR_OK && !probed->foreign && (write || probed->read_only))
+        code = mariadb_note_unlogged(session, &adapter->own, &probe.unlogged, &probe.executed, err);
     if (code != ERR_OK)
         return code;
     if (!probe.log_bin) {

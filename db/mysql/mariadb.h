@@ -57,6 +57,11 @@ void mariadb_forget_unchanged(struct adapter *adapter);
 enum error_code mariadb_restore_unchanged(struct session *session, struct mariadb_own *own,
                                           struct error *err);
 void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *position);
+/* Notes those of `unlogged` that `executed` has passed, and adds what is noted to a state. Fails only with ERR_IO. */
+enum error_code mariadb_note_unlogged(struct session *session, struct mariadb_own *own,
+                                      const struct position *unlogged, const struct position *executed,
+                                      struct error *err);
+void mariadb_add_unlogged(const struct mariadb_unchanged *list, struct position *state);
 /* What one probe has shown. */
 struct mariadb_own_probe {
     bool closed;

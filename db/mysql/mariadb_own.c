@@ -13,6 +13,9 @@
  * passed a row that is not there. The log then looks as if the own transaction had come by replication. Only
  * the primary's position tells the two apart, so it is reported, and the agent compares (verify.h).
  *
+ * The table also keeps a GTID that only gtid_slave_pos has, as after a promotion by hand without log_slave_updates:
+ * the next replication overwrites it there, and the position would go back.
+ *
  * A dump of all databases replaces that table. So it is read once, and what is in memory counts from then on.
  */
 #include <mysqld_error.h>
@@ -112,6 +115,13 @@ void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *po
     position->count = kept;
 }
 
+void mariadb_add_unlogged(const struct mariadb_unchanged *list, struct position *state)
+{
+    for (const struct mariadb_unchanged_row *row = list->rows; row < list->rows + list->count; row++)
+        if (!row->last)
+            errant_add_earlier(state, (struct position_item){row->domain, row->server, row->kept});
+}
+
 /* `statement` notes the row, or deletes it. */
 static enum error_code write_row(struct session *session, enum statement statement,
                                  const struct mariadb_unchanged_row *row, struct error *err)
@@ -140,6 +150,22 @@ static enum error_code note_unchanged(struct session *session, struct mariadb_un
     pthread_mutex_lock(&session->list->lock);
     *(row ? row : &list->rows[list->count++]) = noted;
     pthread_mutex_unlock(&session->list->lock);
+    return ERR_OK;
+}
+
+enum error_code mariadb_note_unlogged(struct session *session, struct mariadb_own *own,
+                                      const struct position *unlogged, const struct position *executed,
+                                      struct error *err)
+{
+    for (unsigned i = 0; i < unlogged->count; i++) {
+        struct position_item next = unlogged->items[i], none = {next.domain, next.server, 0};
+        uint64_t held = next.sequence++;
+
+        /* A replica's newest may just not show in its log yet. */
+        if (mariadb_has_number(executed, &next) && !find_unchanged_row(&own->unchanged, &none) &&
+            note_unchanged(session, &own->unchanged, &none, held, err) == ERR_IO)
+            return ERR_IO;
+    }
     return ERR_OK;
 }
 
@@ -361,6 +387,7 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
         own->place = probe->closed ? probe->place : (struct mariadb_log_place){.position = 0};
     }
     mariadb_leave_out(&own->unchanged, executed);
+    mariadb_add_unlogged(&own->unchanged, executed);
     /* Nobody has watched this replica's log until now: any transaction of its own may have taken a number. */
     for (unsigned i = 0; i < executed->count && !watched && probe->closed && probe->replica->configured; i++)
         if (is_own_gtid(probe, &executed->items[i]))

@@ -44,6 +44,8 @@ static enum error_code ask_positions(struct session *session, struct position ou
         code = mariadb_ask_unchanged(session, &unchanged, err);
     for (unsigned i = 0; code == ERR_OK && i < 3; i++)
         mariadb_leave_out(&unchanged, &out[i]);
+    if (code == ERR_OK)
+        mariadb_add_unlogged(&unchanged, &out[2]);
     return code;
 }
 

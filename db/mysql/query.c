@@ -10,6 +10,7 @@
 #include "common/base/ip_address.h"
 #include "db/mysql/connection.h"
 #include "db/peer_tls.h"
+#include "db/position/errant.h"
 
 #define CONNECT_TIMEOUT_S 5u
 #define OTHER_READ_S 30u
@@ -251,6 +252,22 @@ bool query_quote(struct query *sql, const char *text, char *out, size_t size)
     return true;
 }
 
+/* See mariadb_own.c. Most servers have no such table, and a donor does not let us read it. */
+static enum error_code add_noted_gtids(struct query *sql, struct position *state, struct error *err)
+{
+    char text[QUERY_TEXT_BYTES];
+    struct position noted;
+    enum error_code code = query_text(sql, text, sizeof text, err,
+                                      "SELECT COALESCE(GROUP_CONCAT(domain, '-', server, '-', kept), '') "
+                                      "FROM mha4rdb.unchanged WHERE last = 0");
+
+    if (code != ERR_OK || !position_parse(text, &noted))
+        return code == ERR_REFUSED ? ERR_OK : code;
+    for (unsigned i = 0; i < noted.count; i++)
+        errant_add_earlier(state, noted.items[i]);
+    return ERR_OK;
+}
+
 enum error_code query_position(struct query *sql, struct position *out, struct error *err)
 {
     char text[QUERY_TEXT_BYTES];
@@ -268,7 +285,7 @@ enum error_code query_position(struct query *sql, struct position *out, struct e
     if (!position_parse(text, &applied) || !position_merge(out, &applied))
         return error_set(err, ERR_INVALID, "%s: its GTID state has more than %d parts", sql->who,
                          POSITION_ITEMS_MAX);
-    return ERR_OK;
+    return add_noted_gtids(sql, out, err);
 }
 
 enum error_code query_reset_binlog(struct query *sql, const struct position *state, struct error *err)

@@ -156,7 +156,8 @@ struct mysqld_heartbeat_writes {
 /* See mariadb_own.c. */
 #define MARIADB_UNCHANGED_MAX 32
 
-/* The transactions of this server in a domain after `kept` up to `last` changed no data. */
+/* The transactions of this server in a domain after `kept` up to `last` changed no data. With `last` 0, the log
+ * has nothing of `server`, and the data has `kept`. */
 struct mariadb_unchanged_row {
     uint32_t domain, server;
     uint64_t last, kept;

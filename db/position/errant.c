@@ -167,6 +167,28 @@ static const struct position_item *find_item(const struct position *in, uint32_t
     return NULL;
 }
 
+void errant_add_earlier(struct position *state, struct position_item item)
+{
+    const struct position one = {.kind = POSITION_GTID_LIST, .count = 1, .items = {item}};
+
+    for (unsigned i = 0; i < state->count; i++)
+        if (state->items[i].domain == item.domain && state->items[i].server == item.server)
+            return;
+    if (position_has_passed(state, &one))
+        position_merge(state, &one);
+}
+
+bool errant_is_left_from_reset(const struct position *at, const struct position *logged)
+{
+    for (unsigned i = 0; i < at->count; i++)
+        for (unsigned j = 0; j < logged->count; j++)
+            if (at->items[i].domain == logged->items[j].domain &&
+                at->items[i].server != logged->items[j].server &&
+                at->items[i].sequence > logged->items[j].sequence)
+                return true;
+    return false;
+}
+
 bool errant_take_newer(struct position *at, const struct position *other)
 {
     for (unsigned i = 0; i < other->count; i++) {

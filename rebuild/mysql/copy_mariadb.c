@@ -62,19 +62,6 @@ static enum error_code data_folder(struct query *own, char *out, size_t size, st
     return query_text(own, out, size, err, "SELECT @@global.datadir");
 }
 
-/* Another writer's GTID beyond the log's end is left from before a RESET MASTER. The donor would serve the copy
- * without what it has written since under lower numbers. */
-static bool is_left_from_reset(const struct position *at, const struct position *logged)
-{
-    for (unsigned i = 0; i < at->count; i++)
-        for (unsigned j = 0; j < logged->count; j++)
-            if (at->items[i].domain == logged->items[j].domain &&
-                at->items[i].server != logged->items[j].server &&
-                at->items[i].sequence > logged->items[j].sequence)
-                return true;
-    return false;
-}
-
 /* mariadb-backup takes the GTID position from what the donor's appliers have noted, which they do a moment
  * after the commit: seen on 10.11, with a replica as the donor, one transaction short of the log and of the
  * copied data. That one would be applied twice. The log's end is exact, for commits are blocked then. What is
@@ -94,7 +81,7 @@ static enum error_code read_logged(struct query *donor, const struct stream_take
         return error_prefix(err, "the copy's position in the donor's binary log");
     if (!position_parse(text, &logged) || !errant_take_newer(at, &logged))
         return error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", text);
-    if (is_left_from_reset(at, &logged))
+    if (errant_is_left_from_reset(at, &logged))
         return error_set(err, ERR_REFUSED,
                          "the copy's position, %.60s, is from before a reset of the donor's GTIDs; rebuild "
                          "again after its next write",

@@ -166,8 +166,47 @@ def test_a_replica_was_reset_and_promoted_by_hand_before_the_first_start(make_cl
     new.server.query("STOP SLAVE", stop, "RESET MASTER", *("INSERT INTO shop.writes VALUES (%d, 0, 'old')" % -k for k in range(21, 21 + written)))
     assert cluster.begin(sync_timeout_s=120) is new
     assert count_old(old) == 20 + written
+    for to in (old, new):
+        hand_over(cluster, to, new)
     takes_over_whole(cluster, new, old)
     assert not cluster.judge()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("lacking", ["primary", "replica"])
+def test_a_pair_has_had_an_earlier_primary(make_cluster, lacking):
+    """Its GTID is not in the binary log of a replica that was loaded from a dump, or of one that was promoted without log_slave_updates."""
+    cluster = make_cluster(kind="mariadb", rejoin="auto")
+    first, second = cluster.data
+    for node in cluster.data:
+        node.server.install_separately()
+        node.server.start_open()
+    create_schema(first.server)
+    second.server.follow_by_hand(first.server, acknowledges=False)
+    first.server.query("SET server_id = 77", "INSERT INTO shop.writes VALUES (-1, 0, 'old')")
+    first.server.query("INSERT INTO shop.writes VALUES (-2, 0, 'old')")
+    settle(second.server, first.server)
+    earlier, last = sorted(first.server.variable("gtid_binlog_state").split(","), key=lambda gtid: int(gtid.split("-")[2]))
+    second.server.query("STOP SLAVE")
+    if lacking == "replica":
+        second.server.query("RESET MASTER", "SET GLOBAL gtid_slave_pos = '%s'" % last)
+    else:
+        first.server.query("RESET MASTER", "SET GLOBAL gtid_slave_pos = '%s'" % earlier, "SET GLOBAL gtid_binlog_state = '%s'" % last)
+    second.server.query("SET GLOBAL read_only = 1", "START SLAVE")
+    assert cluster.begin(pace_ms=20, sync_timeout_s=60) is first
+    for to in (second, first, second):
+        hand_over(cluster, to, first)
+        cluster.wait_acknowledged(wire.now_ns())
+        [worker] = cluster.other(to).host.processes("mha4rdb-dbworker")
+        os.kill(worker, signal.SIGKILL)
+        wait_for("another worker runs", lambda: set(cluster.other(to).host.processes("mha4rdb-dbworker")) - {worker}, 20)
+        cluster.wait_in_sync(60)
+    assert ["preparing" in node.host.log("agent") for node in cluster.data] == [False, lacking == "replica"]
+    hand_over(cluster, first, first)
+    done = cluster.mhactl("rebuild", "--node", second.name, "--watch", node=first, timeout_s=120)
+    assert done.returncode == 0, done.stdout + done.stderr
+    takes_over_whole(cluster, first, second)
+    assert count_old(second) == 2 and not cluster.judge()
 
 
 @pytest.mark.full

@@ -245,6 +245,42 @@ static void test_the_newer_of_two_words(void)
     check_newer("0-1-10,2-1-5", "0-1-12,1-1-3", "0-1-12,1-1-3,2-1-5");
 }
 
+static bool is_left_from_reset(const char *at, const char *logged)
+{
+    struct position a, l;
+
+    return position_parse(at, &a) && position_parse(logged, &l) && errant_is_left_from_reset(&a, &l);
+}
+
+static void test_a_position_from_before_a_reset(void)
+{
+    CU_ASSERT_TRUE(is_left_from_reset("0-1-100", "0-2-5"));
+    CU_ASSERT_TRUE(is_left_from_reset("0-2-5,1-1-9", "0-2-5,1-2-8"));
+    CU_ASSERT_FALSE(is_left_from_reset("0-1-100", "0-1-99")); /* the same writer's */
+    CU_ASSERT_FALSE(is_left_from_reset("0-1-100", "0-2-101"));
+    CU_ASSERT_FALSE(is_left_from_reset("0-2-5,1-1-100", "0-2-5")); /* a domain that is out of use */
+    CU_ASSERT_FALSE(is_left_from_reset("0-1-100", ""));
+}
+
+static void check_earlier(const char *state, const char *expected)
+{
+    struct position s;
+    char text[200];
+
+    CU_ASSERT_TRUE_FATAL(position_parse(state, &s));
+    errant_add_earlier(&s, (struct position_item){0, 7, 10});
+    CU_ASSERT_TRUE_FATAL(position_format(&s, text, sizeof text));
+    CU_ASSERT_STRING_EQUAL(text, expected);
+}
+
+static void test_an_earlier_writer(void)
+{
+    check_earlier("0-1-11", "0-1-11,0-7-10");
+    check_earlier("0-1-9,1-1-11", "0-1-9,1-1-11");
+    check_earlier("0-1-11,0-7-4", "0-1-11,0-7-4"); /* it is known to lack the rest */
+    check_earlier("", "");
+}
+
 static void test_the_state_of_a_copy(void)
 {
     /* the donor writes on while it is copied */
@@ -275,6 +311,8 @@ int main(void)
     CU_add_test(suite, "alone is all", test_alone_is_all);
     CU_add_test(suite, "alone, different kinds", test_alone_of_different_kinds);
     CU_add_test(suite, "the newer of two words", test_the_newer_of_two_words);
+    CU_add_test(suite, "an earlier writer", test_an_earlier_writer);
+    CU_add_test(suite, "a position from before a reset", test_a_position_from_before_a_reset);
     CU_add_test(suite, "the state of a copy", test_the_state_of_a_copy);
     CU_basic_run_tests();
     unsigned failures = CU_get_number_of_failures() + CU_get_number_of_suites_failed();
