@@ -61,7 +61,7 @@ bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct po
     if (data == GALERA_DATA_OURS || policy_is_being_restored(input, node) || policy_kept_in_place(node))
         return false;
     if (data == GALERA_DATA_NONE) /* only a rebuild ends the doubt about what it had, or its fork */
-        return policy_doubt(input, node) || (fork && fork->seqno);
+        return policy_doubt(input, node) || (fork && (fork->seqno || fork->forced));
     if (input->state->init.discard_others)
         return true;
     if (data ==
@@ -76,13 +76,23 @@ bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct po
 bool galera_rebuild_is_outdated(const struct policy_input *input, const struct policy_node *node)
 {
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, node);
-    enum galera_data data;
 
-    if (!rebuild || rebuild->by_operator || !galera_waiting(input, node))
-        return false;
-    data = galera_data_of(input, node);
-    return (data == GALERA_DATA_OURS || data == GALERA_DATA_DIVERGED || data == GALERA_DATA_FOREIGN) &&
+    return rebuild && strcmp(rebuild->reason, galera_data_words(GALERA_DATA_NONE)) == 0 &&
+           galera_waiting(input, node) && galera_data_of(input, node) != GALERA_DATA_NONE &&
            !galera_is_rebuilt_unasked(input, node);
+}
+
+void galera_end_outdated_rebuilds(const struct policy_input *input, struct policy_output *output)
+{
+    for (unsigned i = 0; i < input->node_count && !output->propose; i++) {
+        if (!galera_rebuild_is_outdated(input, &input->nodes[i]))
+            continue;
+        output->propose = true;
+        output->command =
+            (struct cluster_command){.kind = COMMAND_EXCLUSION_END,
+                                     .id = galera_rebuild_of(input, &input->nodes[i])->id,
+                                     .text = "failed: it has data that is not replaced unasked"};
+    }
 }
 
 enum galera_join galera_join_of(const struct policy_input *input, const struct policy_node *node)

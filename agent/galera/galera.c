@@ -48,6 +48,7 @@ static void decide_as_leader(struct policy_tracker *tracker, const struct policy
         galera_record_splits(input, output);
     if (input->raft->ready && !output->transfer_to) {
         galera_end_rebuilt_forks(input, output);
+        galera_end_outdated_rebuilds(input, output);
         policy_end_exclusions(tracker, input, output);
     }
 }

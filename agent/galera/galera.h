@@ -121,8 +121,10 @@ const char *galera_why_copy(const struct policy_input *input, const struct polic
 bool galera_may_overwrite(const struct policy_input *input, const struct policy_node *node);
 /* Its data is not the cluster's, and is to be replaced without an operator's word. */
 bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct policy_node *node);
-/* Nobody asked for its rebuild, and it waits with data for which none would be ordered now: its disk is back, say. */
+/* It was to be rebuilt for being empty, and now waits with data that is not replaced unasked: its disk is back. */
 bool galera_rebuild_is_outdated(const struct policy_input *input, const struct policy_node *node);
+void galera_end_outdated_rebuilds(const struct policy_input *input,
+                                  struct policy_output *output); /* on any leader */
 
 enum galera_join {
     GALERA_JOIN_NONE,        /* it stays stopped until a rebuild is ordered */

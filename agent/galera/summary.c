@@ -55,6 +55,11 @@ static void describe_waiting(const struct policy_input *input, const struct poli
         text_append(text, size, ": %s", node->report->waiting_for);
         return;
     }
+    if (data == GALERA_DATA_OURS && galera_unmanaged(input) && !galera_has_component(input) &&
+        galera_why_copy(input, node))
+        text_append(text, size,
+                    ": it takes no whole copy from servers without an agent; run mhactl join on a running "
+                    "one's host");
     if (data == GALERA_DATA_OURS
             ? galera_join_of(input, node) != GALERA_JOIN_NONE || !galera_has_component(input)
             : data == GALERA_DATA_FOREIGN && !input->state->galera.version)

@@ -124,7 +124,7 @@ static bool fork_is_over(const struct policy_input *input, const struct policy_n
         return is_rebuilt(input, node);
     if (galera_data_of(input, node) != GALERA_DATA_NONE)
         return galera_data_of(input, node) == GALERA_DATA_OURS;
-    return !galera_fork_of(input, node)->seqno ||
+    return !galera_is_rebuilt_unasked(input, node) ||
            !galera_is_eligible(input, input->self, ignored, sizeof ignored);
 }
 

@@ -185,13 +185,6 @@ static void order_rebuilds(const struct policy_input *input, struct policy_outpu
 {
     for (unsigned i = 0; i < input->node_count && !output->propose; i++) {
         const struct policy_node *node = &input->nodes[i];
-        if (galera_rebuild_is_outdated(input, node)) {
-            output->propose = true;
-            output->command =
-                (struct cluster_command){.kind = COMMAND_EXCLUSION_END,
-                                         .id = galera_rebuild_of(input, node)->id,
-                                         .text = "failed: it has data that is not replaced unasked"};
-        }
         if (!galera_waiting(input, node) || cluster_exclusion_find(input->state, node->id) ||
             !galera_is_rebuilt_unasked(input, node))
             continue;
