@@ -92,8 +92,8 @@ static bool propose_overrun(const struct policy_input *input, const struct polic
     struct position theirs, ours;
 
     if (node->self || !node->id || !db || db->state != MHA__DB_STATE__DB_UP || db->receiving ||
-        !policy_serving_here(input) || !own || !own->open || own->view_is_old ||
-        own->observed_us <= node->reported_us || policy_gtid_resets_differ(input, db) ||
+        !policy_serving_here(input) || !own || own->state != MHA__DB_STATE__DB_UP || !own->open ||
+        own->view_is_old || own->observed_us <= node->reported_us || policy_gtid_resets_differ(input, db) ||
         policy_doubt(input, node) || cluster_exclusion_find(input->state, node->id) ||
         !position_parse(own->executed, &ours) || ours.kind != POSITION_TIMELINE ||
         !position_parse(db->received, &theirs) || position_compare(&theirs, &ours) != POSITION_AHEAD ||

@@ -34,7 +34,7 @@ static unsigned major_of(const char *datadir)
     return (unsigned)strtoul(text, NULL, 10);
 }
 
-/* As data_in and remove_old of postgresql-receive. */
+/* At least what data_in and remove_old of postgresql-receive take. */
 enum local_keep pg_keep(const char *datadir, const char *relative, const struct stat *facts)
 {
     const char *name = basename(relative);
