@@ -58,11 +58,14 @@ enum error_code restored_find(struct receive *receive, struct error *err)
 static enum error_code check_primary(struct receive *receive, struct query *primary, struct error *err)
 {
     const struct rebuild_line *order = &receive->run->order;
-    struct position now;
+    struct position now, known;
 
     TRY(receive->kind->connect_other(primary, &receive->run->settings->database, order->primary_host,
                                      order->primary_port, "the primary", err));
     TRY(receive->kind->position(primary, &now, err));
+    /* MariaDB may keep a GTID in a table that only its own agent reads. */
+    if (now.kind == POSITION_GTID_LIST && position_parse(order->known, &known))
+        position_merge(&now, &known);
     if (!position_contains(&now, &receive->restored.position))
         return error_set(err, ERR_REFUSED,
                          "the backup has transactions that the primary lacks, so it is of another history; "

@@ -108,6 +108,18 @@ bool policy_has_errant_write(const Mha__DbObservation *db, const Mha__DbObservat
            policy_diverged(db->executed, primary->executed);
 }
 
+static enum policy_need need_of_follower(const struct policy_node *node, const Mha__DbObservation *db,
+                                         const Mha__DbObservation *primary)
+{
+    if (policy_cannot_go_on(db))
+        return NEED_PURGED;
+    if (policy_has_errant_write(db, primary))
+        return NEED_DIVERGED;
+    /* An older release may not see that GTID in a copy either. */
+    return node->report->feature_level >= LEVEL_DOUBT && policy_lacks_earlier_gtid(db, primary) ? NEED_PURGED
+                                                                                                : NEED_NONE;
+}
+
 enum policy_need policy_needs_rebuild(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__DbObservation *primary = open_primary(input), *db = policy_fresh_db(input, node);
@@ -135,10 +147,7 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
     if (policy_has_skipped(input, db))
         return NEED_DIVERGED;
     if (db->source_epoch == input->raft->term && db->source[0])
-        return policy_cannot_go_on(db)                  ? NEED_PURGED
-               : policy_has_errant_write(db, primary)   ? NEED_DIVERGED
-               : policy_lacks_earlier_gtid(db, primary) ? NEED_PURGED
-                                                        : NEED_NONE;
+        return need_of_follower(node, db, primary);
     if (policy_is_foreign(db)) /* nothing could save them */
         return input->state->init.id && input->state->init.discard_others ? NEED_DIVERGED : NEED_NONE;
     /* what is still received is newer than any probe of the primary */

@@ -230,9 +230,9 @@ static enum error_code load_table(struct session *session, struct mariadb_own *o
     own->unchanged.count = 0;
     for (unsigned i = 0; i < table.count; i++) {
         const struct mariadb_unchanged_row *row = &table.rows[i];
-        const struct position_item item = {row->domain, row->server, row->last};
+        const struct position_item item = {row->domain, row->server, row->last ? row->last : row->kept};
 
-        if (row->last <= sequence_of(executed, &item))
+        if (row->last ? row->last <= sequence_of(executed, &item) : mariadb_has_number(executed, &item))
             own->unchanged.rows[own->unchanged.count++] = *row;
     }
     own->asked = true;

@@ -261,8 +261,11 @@ static enum error_code add_noted_gtids(struct query *sql, struct position *state
                                       "SELECT COALESCE(GROUP_CONCAT(domain, '-', server, '-', kept), '') "
                                       "FROM mha4rdb.unchanged WHERE last = 0");
 
+    if (code == ERR_REFUSED &&
+        (sql->last_errno == ER_NO_SUCH_TABLE || sql->last_errno == ER_TABLEACCESS_DENIED_ERROR))
+        return ERR_OK;
     if (code != ERR_OK || !position_parse(text, &noted))
-        return code == ERR_REFUSED ? ERR_OK : code;
+        return code;
     for (unsigned i = 0; i < noted.count; i++)
         errant_add_earlier(state, noted.items[i]);
     return ERR_OK;

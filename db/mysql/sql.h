@@ -157,7 +157,7 @@ struct mysqld_heartbeat_writes {
 #define MARIADB_UNCHANGED_MAX 32
 
 /* The transactions of this server in a domain after `kept` up to `last` changed no data. With `last` 0, the log
- * has nothing of `server`, and the data has `kept`. */
+ * lacks `kept` of `server`, which the data has. */
 struct mariadb_unchanged_row {
     uint32_t domain, server;
     uint64_t last, kept;

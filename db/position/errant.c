@@ -171,9 +171,6 @@ void errant_add_earlier(struct position *state, struct position_item item)
 {
     const struct position one = {.kind = POSITION_GTID_LIST, .count = 1, .items = {item}};
 
-    for (unsigned i = 0; i < state->count; i++)
-        if (state->items[i].domain == item.domain && state->items[i].server == item.server)
-            return;
     if (position_has_passed(state, &one))
         position_merge(state, &one);
 }

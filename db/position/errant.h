@@ -42,7 +42,7 @@ bool errant_has_item(const struct errant *errant, uint32_t domain, uint32_t serv
 /* MariaDB: `at` and `other` have one item for each domain; of each the higher number counts, in `at`. false:
  * too many domains. */
 bool errant_take_newer(struct position *at, const struct position *other);
-/* MariaDB: adds an earlier writer's last transaction, if `state` has none of that writer's, has come as far in that domain, and has room. */
+/* MariaDB: adds an earlier writer's last transaction, if `state` has come as far in that domain and has room. */
 void errant_add_earlier(struct position *state, struct position_item item);
 /* MariaDB: `at` has another writer's GTID beyond `logged`, the log's end, which is left from before a RESET MASTER.
  * What was written since under lower numbers would count as part of it. */

@@ -191,7 +191,7 @@ def test_a_pair_has_had_an_earlier_primary(make_cluster, lacking):
     if lacking == "replica":
         second.server.query("RESET MASTER", "SET GLOBAL gtid_slave_pos = '%s'" % last)
     else:
-        first.server.query("RESET MASTER", "SET GLOBAL gtid_slave_pos = '%s'" % earlier, "SET GLOBAL gtid_binlog_state = '%s'" % last)
+        first.server.query("RESET MASTER", "SET GLOBAL gtid_slave_pos = '%s'" % earlier, "SET GLOBAL gtid_binlog_state = '0-77-1,%s'" % last)
     second.server.query("SET GLOBAL read_only = 1", "START SLAVE")
     assert cluster.begin(pace_ms=20, sync_timeout_s=60) is first
     for to in (second, first, second):

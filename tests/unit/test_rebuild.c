@@ -277,7 +277,7 @@ static void test_an_earlier_writer(void)
 {
     check_earlier("0-1-11", "0-1-11,0-7-10");
     check_earlier("0-1-9,1-1-11", "0-1-9,1-1-11");
-    check_earlier("0-1-11,0-7-4", "0-1-11,0-7-4"); /* it is known to lack the rest */
+    check_earlier("0-1-11,0-7-4", "0-1-11,0-7-10");
     check_earlier("", "");
 }
 

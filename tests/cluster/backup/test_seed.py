@@ -12,6 +12,7 @@ import pytest
 
 from bed.backup import SERVICE, Backups
 from bed.host import wait_for
+from bed.server import create_schema
 from steps import caught_up
 from tiers import SERVERS
 
@@ -82,6 +83,26 @@ def test_a_former_primary_with_errant_transactions(make_cluster, kind):
     backups.wait_archived()
     assert len(backups.files("line-*")) == 1
     assert not cluster.harm()
+
+
+def test_the_primary_has_a_gtid_that_no_log_of_its_has(make_cluster):
+    """After a promotion by hand. Once it has been a replica again, only its own agent knows of that one."""
+    cluster = make_cluster(kind="mariadb", rejoin="auto")
+    first, second = cluster.data
+    first.server.start_open()
+    first.server.query("SET GLOBAL gtid_slave_pos = '0-77-10'")
+    create_schema(first.server)
+    backups = Backups(cluster)
+    assert cluster.begin(pace_ms=50) is first
+    for old in (first, second):
+        switch_over(cluster, old)
+    backups.begin()
+    backups.wait_archived()
+    backups.mhactl(*rebuild(second), node=second)
+    assert "from the backup" in second.host.log("agent") and "0-77-10" in second.server.variable("gtid_binlog_state")
+    switch_over(cluster, first)
+    backups.wait_archived()
+    assert len(backups.files("line-*")) == 1 and not cluster.harm()
 
 
 @every_kind
