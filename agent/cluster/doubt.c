@@ -42,8 +42,9 @@ bool policy_doubt_forbids(const struct policy_input *input, const struct policy_
 {
     const struct cluster_state *state = input->state;
 
+    /* A forced bootstrap can outlast its request. */
     if (node->id == state->primary.node || (state->force.id && state->force.node == node->id) ||
-        !policy_doubt(input, node))
+        (state->galera.forced && state->galera.keeper == node->id) || !policy_doubt(input, node))
         return false;
     snprintf(why, why_size, DOUBT_HEALTH);
     return true;

@@ -229,6 +229,7 @@ static void test_force_outlasts_its_request(void)
     all_stopped("abc");
     w.state.primary.node = RECORD.keeper = B;
     servers[B].seqno++;
+    CU_ASSERT_PTR_NULL(doubt_record_add(&w.state.doubts, &(struct doubt){.node = A, .reason = "odd"}));
     CU_ASSERT_FATAL(may_force(A, true));
     applied();
     commits(A, COMMAND_GALERA);
