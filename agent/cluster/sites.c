@@ -77,13 +77,16 @@ static uint64_t switched_from(const struct cluster_state *state)
 static bool may_catch_up(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__DbObservation *db = policy_fresh_db(input, node);
+    bool handed_over =
+        node->id == switched_from(input->state); /* its report of this term may be on its way */
 
-    if (!db || node->learner || node->report->term != input->raft->term || policy_is_leaving(node) ||
-        policy_is_too_old(node) || cluster_exclusion_find(input->state, node->id) ||
-        policy_doubt(input, node) || policy_restore_trouble(input, node))
+    if (!db || node->learner || (node->report->term != input->raft->term && !handed_over) ||
+        policy_is_leaving(node) || policy_is_too_old(node) ||
+        cluster_exclusion_find(input->state, node->id) || policy_doubt(input, node) ||
+        policy_restore_trouble(input, node))
         return false;
     if (db->state != MHA__DB_STATE__DB_UP)
-        return input->settings.kind->closes_by_stopping && node->id == switched_from(input->state);
+        return input->settings.kind->closes_by_stopping && handed_over;
     return !db->filtered && !db->applier_failed && !policy_disk_trouble(db) && !policy_cannot_go_on(db) &&
            (db->source_epoch == input->state->primary.epoch ||
             policy_has_all_of(input->db, db, db->received));

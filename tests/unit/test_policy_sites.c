@@ -1,5 +1,6 @@
 /* The members' sites: the list in the state, who records them, and what is chosen by them. Whole clusters with sites are in
  * tests/sim/policy/sites-*.story. */
+#include "agent/cluster/sites.h"
 #include "tests/unit/policy_fixture.h"
 
 static void place(uint64_t id, const char *site, bool distant)
@@ -53,6 +54,21 @@ static void test_messages(void)
     placement_to_message(&placement, &message);
     message.base.n_unknown_fields = 1;
     CU_ASSERT_FALSE(placement_from_message(&message, &back));
+}
+
+static void test_the_old_primary_reports_late(void)
+{
+    const struct policy_tracker tracker = {.closed_us = NOW_US};
+
+    all_well();
+    sync_is(1, 0);
+    place(A, "east", false);
+    place(B, "west", false);
+    w.report[B].term--;
+    CU_ASSERT_PTR_NULL(policy_awaited_elsewhere(&tracker, &w.input));
+    w.state.history[w.state.history_count++] =
+        (struct cluster_change){.kind = MHA__CHANGE_KIND__CHANGE_SWITCHOVER, .from = B, .to = A};
+    CU_ASSERT_PTR_EQUAL(policy_awaited_elsewhere(&tracker, &w.input), &w.nodes[B - 1]);
 }
 
 static void test_the_leader_records_them(void)
@@ -300,6 +316,7 @@ int main(void)
         {"a standby's relay log does not count", test_a_standbys_relay_log_does_not_count},
         {"the neighbour acknowledges until the backlog is back",
          test_the_neighbour_acknowledges_until_the_backlog_is_back},
+        {"a switchover waits for an old primary whose report is late", test_the_old_primary_reports_late},
     };
 
     return run_policy_tests("policy: sites", tests, sizeof tests / sizeof tests[0]);
