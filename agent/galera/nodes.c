@@ -124,8 +124,8 @@ static bool began_without_keeper(const struct policy_input *input, const Mha__Ga
     const struct galera_record *record = &input->state->galera;
     const struct policy_node *keeper = policy_find_node(input, record->keeper);
 
-    return view->seqno > record->seqno && view->conf_id <= record->conf_id && !record->unmanaged &&
-           !(keeper && galera_view_has(view, keeper));
+    return record->conf_id && view->seqno > record->seqno && view->conf_id <= record->conf_id &&
+           !record->unmanaged && !(keeper && galera_view_has(view, keeper));
 }
 
 /* A member of the recorded view has seen one of its nodes join since. */
