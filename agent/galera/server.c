@@ -93,14 +93,24 @@ static bool has_had_its_copy(const struct policy_input *input, const struct clus
            galera_data_of(input, input->self) != GALERA_DATA_ABANDONED;
 }
 
+/* A joiner that loses its connection during its IST can go on saying that it is in the component (seen on 26.4). */
+static bool is_dropped_joiner(const struct policy_input *input)
+{
+    const struct policy_node *leader = galera_leader(input);
+
+    return galera_in_component(input, input->self) && !galera_is_synced(input, input->self) &&
+           galera_is_synced(input, leader) && galera_state(input, leader)->view &&
+           !galera_view_has(galera_state(input, leader)->view, input->self);
+}
+
 void galera_track_server(struct policy_galera *since, const struct policy_input *input)
 {
     const struct galera_record *record = &input->state->galera;
     const Mha__GaleraState *own = galera_state(input, input->self);
     const Mha__DbObservation *db = input->db;
     bool managed = own && record->version && galera_leader(input);
-    bool outside = managed && db->state == MHA__DB_STATE__DB_UP && !own->primary &&
-                   !galera_is_replaying(input, input->self);
+    bool outside = managed && db->state == MHA__DB_STATE__DB_UP &&
+                   (own->primary ? is_dropped_joiner(input) : !galera_is_replaying(input, input->self));
     bool joining = managed && own->phase == MHA__GALERA_PHASE__GALERA_STARTING &&
                    !(record->bootstrap_term && record->keeper == input->self->id);
     bool behind = managed && db->state == MHA__DB_STATE__DB_UP && own->primary && !own->ready &&

@@ -389,6 +389,20 @@ static void test_dead_applier(void)
     CU_ASSERT(stops(C));
 }
 
+static void test_dropped_joiner(void)
+{
+    a_serves("abc");
+    servers[C].ready = false;
+    servers[C].local_state = WSREP_JOINING;
+    CU_ASSERT_FALSE(stops(C));
+    later(30 * E_US);
+    CU_ASSERT_FALSE(stops(C));
+    saw_view(A, VIEW_SEQNO, "ab");
+    CU_ASSERT_FALSE(stops(C));
+    later(30 * E_US);
+    CU_ASSERT(stops(C));
+}
+
 static void test_garbd_lost(void)
 {
     all_stopped("ab");
@@ -468,6 +482,7 @@ int main(void)
         {"a copy that ended while no agent ran is not taken again", test_copy_ended_unseen},
         {"a disk that is mounted late is neither joined nor replaced", test_disk_mounted_late},
         {"a joiner that applies nothing is stopped", test_dead_applier},
+        {"so is one that the others have dropped, whatever it says", test_dropped_joiner},
         {"servers that lack only garbd do not wait for it", test_garbd_lost},
         {"after a bootstrap garbd joins first", test_garbd_joins_first},
         {"a launcher gets time to listen", test_slow_launcher},
