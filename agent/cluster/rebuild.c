@@ -59,6 +59,18 @@ bool policy_needs_copy(const Mha__DbObservation *db, const Mha__DbObservation *p
     return (primary->older_data || primary->numbers_since_us) && db->empty && !db->received[0];
 }
 
+static bool has_gtid(const struct position *own, struct position_item gtid)
+{
+    return position_contains(own, &(struct position){.count = 1, .items = {gtid}});
+}
+
+/* In its domain, whoever wrote the later ones. */
+static bool is_beyond_gtid(const struct position *own, struct position_item gtid)
+{
+    gtid.sequence++;
+    return position_has_passed(own, &(struct position){.count = 1, .items = {gtid}});
+}
+
 bool policy_stands_before_log(const Mha__DbObservation *db, const Mha__DbObservation *primary)
 {
     struct position own, unlogged;
@@ -66,14 +78,9 @@ bool policy_stands_before_log(const Mha__DbObservation *db, const Mha__DbObserva
     if (db->written_epoch || db->receiving || !position_parse(primary->unlogged, &unlogged) ||
         !position_parse(db->received, &own))
         return false;
-    for (unsigned i = 0; i < unlogged.count; i++) {
-        struct position at = {.count = 1, .items = {unlogged.items[i]}};
-        bool has_it = position_contains(&own, &at);
-
-        at.items[0].sequence++;
-        if (has_it && !position_has_passed(&own, &at))
+    for (unsigned i = 0; i < unlogged.count; i++)
+        if (has_gtid(&own, unlogged.items[i]) && !is_beyond_gtid(&own, unlogged.items[i]))
             return true;
-    }
     return false;
 }
 
@@ -84,14 +91,9 @@ bool policy_lacks_earlier_gtid(const Mha__DbObservation *db, const Mha__DbObserv
     if (!position_parse(db->executed, &own) || !position_parse(primary->executed, &whole) ||
         whole.kind != POSITION_GTID_LIST || db->written_epoch != primary->written_epoch)
         return false;
-    for (unsigned i = 0; i < whole.count; i++) {
-        struct position at = {.count = 1, .items = {whole.items[i]}};
-        bool has_it = position_contains(&own, &at);
-
-        at.items[0].sequence++;
-        if (!has_it && position_has_passed(&own, &at))
+    for (unsigned i = 0; i < whole.count; i++)
+        if (!has_gtid(&own, whole.items[i]) && is_beyond_gtid(&own, whole.items[i]))
             return true;
-    }
     return false;
 }
 

@@ -146,6 +146,18 @@ def test_a_domain_is_deleted_on_the_primary_alone(make_cluster):
     assert replica.server.has_table("t")
 
 
+def pair_by_hand(make_cluster):
+    """The second replicates from the first, and no agent runs yet."""
+    cluster = make_cluster(kind="mariadb", rejoin="auto")
+    first, second = cluster.data
+    for node in cluster.data:
+        node.server.install_separately()
+        node.server.start_open()
+    create_schema(first.server)
+    second.server.follow_by_hand(first.server, acknowledges=False)
+    return cluster, first, second
+
+
 def count_old(node):
     return node.server.query("SELECT COUNT(*) AS n FROM shop.writes WHERE note = 'old'")[0]["n"]
 
@@ -153,13 +165,7 @@ def count_old(node):
 @pytest.mark.parametrize("written, stop", [(100, "STOP SLAVE"), pytest.param(5, "RESET SLAVE ALL", marks=pytest.mark.full)])
 def test_a_replica_was_reset_and_promoted_by_hand_before_the_first_start(make_cluster, written, stop):
     """It keeps its gtid_slave_pos. It would serve its old primary from its own transaction with the next number, or else from its end."""
-    cluster = make_cluster(kind="mariadb", rejoin="auto")
-    old, new = cluster.data
-    for node in cluster.data:
-        node.server.install_separately()
-        node.server.start_open()
-    create_schema(old.server)
-    new.server.follow_by_hand(old.server, acknowledges=False)
+    cluster, old, new = pair_by_hand(make_cluster)
     old.server.query(*("INSERT INTO shop.writes VALUES (%d, 0, 'old')" % -k for k in range(1, 21)))
     settle(new.server, old.server)
     old.server.close_by_hand()
@@ -176,13 +182,7 @@ def test_a_replica_was_reset_and_promoted_by_hand_before_the_first_start(make_cl
 @pytest.mark.parametrize("lacking", ["primary", "replica"])
 def test_a_pair_has_had_an_earlier_primary(make_cluster, lacking):
     """Its GTID is not in the binary log of a replica that was loaded from a dump, or of one that was promoted without log_slave_updates."""
-    cluster = make_cluster(kind="mariadb", rejoin="auto")
-    first, second = cluster.data
-    for node in cluster.data:
-        node.server.install_separately()
-        node.server.start_open()
-    create_schema(first.server)
-    second.server.follow_by_hand(first.server, acknowledges=False)
+    cluster, first, second = pair_by_hand(make_cluster)
     first.server.query("SET server_id = 77", "INSERT INTO shop.writes VALUES (-1, 0, 'old')")
     first.server.query("INSERT INTO shop.writes VALUES (-2, 0, 'old')")
     settle(second.server, first.server)
