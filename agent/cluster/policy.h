@@ -30,6 +30,7 @@
  *   doubt.c          nodes whose data may differ from what was acknowledged
  *   switchover.c     the primary hands over to another node
  *   requests.c       the leader: which of an operator's requests it accepts
+ *   rebuild_need.c   which nodes need a rebuild, and why
  *   rebuild.c        rebuilding databases and draining nodes
  *   restore.c        a backup takes the place of the cluster's data
  *   maintenance.c    nodes that are kept out during work on their hosts

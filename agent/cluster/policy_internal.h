@@ -381,8 +381,10 @@ void policy_first_start(const struct policy_input *input, struct policy_output *
 /* The first primary was writable before the cluster adopted it, and stays so. */
 bool policy_adopts_foreign(const struct policy_input *input);
 
-/* ---- rebuild.c ---- */
+/* ---- rebuild_need.c ---- */
 
+/* The open primary's observation; NULL: none that is heard. */
+const Mha__DbObservation *policy_open_primary(const struct policy_input *input);
 /* It is empty, and the primary's log may not have all of its data. */
 bool policy_needs_copy(const Mha__DbObservation *db, const Mha__DbObservation *primary);
 /* It is new to the cluster, and stands at a GTID that the primary has applied and not logged. MariaDB would serve it
@@ -403,6 +405,9 @@ bool policy_has_errant_write(const Mha__DbObservation *db, const Mha__DbObservat
 enum policy_need policy_needs_rebuild(const struct policy_input *input, const struct policy_node *node);
 /* Static text; `db` may be NULL. */
 const char *policy_need_words(enum policy_need need, const Mha__DbObservation *db);
+
+/* ---- rebuild.c ---- */
+
 /* On every node that does not lead. true: nothing else is to be done with its database. */
 bool policy_rebuild_self(const struct policy_tracker *tracker, const struct policy_input *input,
                          struct policy_output *output);
