@@ -181,6 +181,33 @@ static void test_a_newcomer_at_an_unlogged_gtid_is_copied(void)
     CU_ASSERT_FALSE(policy_stands_before_log(&db, &primary));
 }
 
+static bool c_is_told_to_rebuild(void)
+{
+    w.raft.role = RAFT_FOLLOWER;
+    seen_from(C);
+    decide();
+    return strstr(w.out.waiting_for, "mhactl rebuild --node c");
+}
+
+/* A dump has the last GTID of each domain only. */
+static void test_a_replica_from_a_dump_is_told_the_command(void)
+{
+    group_is_well(3, DB_WAITS_COUNT);
+    sync_is(2, 1);
+    w.db[C].standing_by = true;
+    w.db[A].received = w.db[A].executed = (char *)"0-2-4,0-1-10";
+    w.db[C].received = w.db[C].executed = (char *)"0-2-3"; /* it has yet to receive that GTID */
+    CU_ASSERT_FALSE(c_is_told_to_rebuild());
+    w.db[C].written_epoch = TERM;
+    w.db[C].received = w.db[C].executed = w.db[A].executed;
+    CU_ASSERT_FALSE(c_is_told_to_rebuild());
+    w.db[C].received = w.db[C].executed = (char *)"0-1-10";
+    CU_ASSERT_TRUE(c_is_told_to_rebuild());
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "earlier primary's GTID"));
+    w.input.settings.rejoin_auto = true;
+    CU_ASSERT_FALSE(c_is_told_to_rebuild());
+}
+
 /* "its removal is committed first" */
 static void test_never_a_member(void)
 {
@@ -614,6 +641,7 @@ int main(void)
         {"the reason is told", test_the_reason_is_told},
         {"errant transactions are not assumed", test_errant_transactions_are_not_assumed},
         {"a newcomer at an unlogged GTID is copied", test_a_newcomer_at_an_unlogged_gtid_is_copied},
+        {"a replica from a dump is told the command", test_a_replica_from_a_dump_is_told_the_command},
         {"no member of the sync set is rebuilt", test_never_a_member},
         {"while it runs, and after it broke off", test_while_it_runs},
         {"a failure", test_a_failure},
