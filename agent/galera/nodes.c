@@ -252,6 +252,7 @@ const char *galera_data_words(enum galera_data data)
 {
     static const char *const words[] = {
         [GALERA_DATA_OURS] = "its data is the cluster's",
+        /* Stored with a rebuild and compared by galera_rebuild_is_outdated(), also across releases: keep it. */
         [GALERA_DATA_NONE] = "it has no data",
         [GALERA_DATA_UNREADABLE] = "its position cannot be recovered",
         [GALERA_DATA_FOREIGN] = "its data is not from this Galera cluster",
