@@ -129,6 +129,7 @@ struct probe_result {
     uint64_t written_epoch;
     unsigned acks;
     bool acks_enforced;
+    bool acks_suspended; /* not enforced, though all settings ask for it: MariaDB during a RESET MASTER */
     /* Nodes whose own replication account may log in here; false: this server's accounts are not one per
      * node. */
     bool acknowledgers_known;

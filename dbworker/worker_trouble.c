@@ -176,13 +176,16 @@ void worker_note_expelled(struct worker *worker, const char *sessions)
 
 /* Tried on MariaDB 10.11: commits that came together wait in the session of the first of them. KILL of that
  * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Only the guard
- * prevents it. Each further one could be lost too, and a gentle fence would take its time. */
+ * prevents it. Each further one could be lost too, and a gentle fence would take its time.
+ *
+ * A RESET MASTER lets them go too. Killed in it, the server may have no binary log to start with, and no other
+ * may be promoted. So the agent deals with that, as with any rule that is not enforced. */
 bool worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before)
 {
     const struct probe_result *probed = &worker->probed;
 
     if (before->acks == 0 || probed->acks == 0 || probed->unacked_commits <= before->unacked_commits ||
-        worker->ops.running.id || before->began_us <= worker->ops.changed_us ||
+        probed->acks_suspended || worker->ops.running.id || before->began_us <= worker->ops.changed_us ||
         before->began_us <= worker->permit.settled_us || worker->permit.fencing)
         return false;
     log_error("%llu commits: %s", (unsigned long long)(probed->unacked_commits - before->unacked_commits),

@@ -66,9 +66,11 @@ static enum error_code probe_variables(struct session *session, struct probe *pr
 
 static void judge_rule(const struct probe *probe, struct probe_result *probed)
 {
+    bool set_to_wait = probe->wait_no_replica && probe->after_sync;
+
     probed->acks = probe->master_enabled && probe->master_timeout >= RULE_TIMEOUT_MS_MIN ? 1 : 0;
-    probed->acks_enforced =
-        probed->acks == 0 || (probe->status.source_on && probe->wait_no_replica && probe->after_sync);
+    probed->acks_enforced = probed->acks == 0 || (set_to_wait && probe->status.source_on);
+    probed->acks_suspended = set_to_wait && !probed->acks_enforced;
 }
 
 /* After a crash that cut off what a replica had held, its own come back by replication. One that somebody

@@ -1,9 +1,13 @@
 """An operator resets a server's binary log and GTIDs by hand: the same numbers mean other transactions from then on. No acknowledged write is lost
 for it, writes go on, and the status says what has happened."""
 
+import concurrent.futures
+import contextlib
+import fcntl
 import os
 import signal
 import threading
+import time
 
 import pytest
 
@@ -77,6 +81,40 @@ def test_reset_of_the_primary_with_more_files(make_cluster, kind):
     primary.server.query("FLUSH BINARY LOGS", timeout_s=60)
     cluster.wait_acknowledged(wire.now_ns(), count=50)
     assert reset(cluster, primary) < 3000
+    cluster.wait_in_sync(90)
+    assert not cluster.judge()
+
+
+@contextlib.contextmanager
+def no_new_log(server):
+    """A reset stands still between the old log and the new one: a lease keeps MariaDB from opening a file that it needs. Yields whether it does."""
+    path = os.path.join(server.datadir, "binlog.~rec~")
+    owner = os.stat(server.datadir)
+    with open(path, "w") as file:
+        os.chown(path, owner.st_uid, owner.st_gid)
+        fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored
+        fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+        yield lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK
+
+
+@pytest.mark.full
+def test_mariadb_is_not_killed_in_a_slow_reset(make_cluster):
+    """Large files take long to delete. The commits that the reset lets go count as unacknowledged, and without a log it would not start again."""
+    cluster = make_cluster(kind="mariadb", rejoin="auto")
+    primary = cluster.begin()
+    cluster.wait_acknowledged(wire.now_ns(), count=500)
+    [replica] = cluster.other(primary).host.processes("mariadbd")
+    waiting = "SHOW GLOBAL STATUS WHERE Variable_name = 'Rpl_semi_sync_master_wait_sessions' AND Value > 0"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        with no_new_log(primary.server) as stands_still:
+            os.kill(replica, signal.SIGSTOP)
+            wait_for("a commit waits", lambda: primary.server.query(waiting), 5)
+            resetting = pool.submit(primary.server.query, "RESET MASTER", timeout_s=60)
+            wait_for("the old log is gone", stands_still, 10)
+            os.kill(replica, signal.SIGCONT)
+            time.sleep(20)  # longer than a hang may last
+        resetting.result()
+    cluster.wait_acknowledged(wire.now_ns(), 15, count=50)
     cluster.wait_in_sync(90)
     assert not cluster.judge()
 
