@@ -50,7 +50,8 @@ def test_the_outage_is_what_a_client_saw(make_cluster, kind):
         taken_ms = cluster.sights().phases(event, old.name, new.name, new.host.mac)["new_address_taken"]
         begun, ended = cluster.writes().gap_over(event + int(taken_ms * MS))
         seen_ms, told_ms = (ended - begun) / MS, change["outage_us"] / 1000
-        print("%s: a client saw %.0f ms, the history says %.0f ms" % (change["kind"], seen_ms, told_ms))
+        commit_ms = next(ack.acked - ack.sent for ack in cluster.writes().acks if ack.acked == ended) / MS
+        print("%s: a client saw %.0f ms, of which %.0f in its first commit; the history says %.0f ms" % (change["kind"], seen_ms, commit_ms, told_ms))
         assert abs(seen_ms - told_ms) < 100 + 0.15 * seen_ms, change
         assert change["by"] == (by % old.name if "%" in by else by), change
         cluster.wait_in_sync(90)
