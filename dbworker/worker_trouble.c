@@ -178,8 +178,8 @@ void worker_note_expelled(struct worker *worker, const char *sessions)
  * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Only the guard
  * prevents it. Each further one could be lost too, and a gentle fence would take its time.
  *
- * A RESET MASTER lets them go too. Killed in it, the server may have no binary log to start with, and no other
- * may be promoted. So the agent deals with that, as with any rule that is not enforced. */
+ * A RESET MASTER lets them go too. Killed in it, the server may have no binary log to start with, and no
+ * other may be promoted. So while it lasts, the agent treats it like any rule that is not enforced. */
 bool worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before)
 {
     const struct probe_result *probed = &worker->probed;
