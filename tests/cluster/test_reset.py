@@ -97,21 +97,42 @@ def no_new_log(server):
         yield lambda: fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK
 
 
+@contextlib.contextmanager
+def commits_waiting(cluster, primary):
+    [replica] = cluster.other(primary).host.processes("mariadbd")
+    waiting = "SHOW GLOBAL STATUS WHERE Variable_name = 'Rpl_semi_sync_master_wait_sessions' AND Value > 0"
+    os.kill(replica, signal.SIGSTOP)
+    wait_for("a commit waits", lambda: primary.server.query(waiting), 5)
+    yield
+    os.kill(replica, signal.SIGCONT)
+
+
+@pytest.mark.full
+def test_mariadb_is_not_killed_after_a_quick_reset(make_cluster):
+    """Only the primary has the commits that the reset lets go. The guard still counts them when the server no longer does."""
+    cluster = make_cluster(kind="mariadb", rejoin="auto")
+    primary = cluster.begin()
+    cluster.wait_acknowledged(wire.now_ns(), count=500)
+    server = primary.host.processes("mariadbd")
+    with commits_waiting(cluster, primary):
+        primary.server.query("RESET MASTER", timeout_s=60)
+        cluster.wait_acknowledged(wire.now_ns(), 15, count=50)
+    assert primary.host.processes("mariadbd") == server
+    cluster.wait_in_sync(90)
+    assert not cluster.judge()
+
+
 @pytest.mark.full
 def test_mariadb_is_not_killed_in_a_slow_reset(make_cluster):
     """Large files take long to delete. The commits that the reset lets go count as unacknowledged, and without a log it would not start again."""
     cluster = make_cluster(kind="mariadb", rejoin="auto")
     primary = cluster.begin()
     cluster.wait_acknowledged(wire.now_ns(), count=500)
-    [replica] = cluster.other(primary).host.processes("mariadbd")
-    waiting = "SHOW GLOBAL STATUS WHERE Variable_name = 'Rpl_semi_sync_master_wait_sessions' AND Value > 0"
     with concurrent.futures.ThreadPoolExecutor() as pool:
         with no_new_log(primary.server) as stands_still:
-            os.kill(replica, signal.SIGSTOP)
-            wait_for("a commit waits", lambda: primary.server.query(waiting), 5)
-            resetting = pool.submit(primary.server.query, "RESET MASTER", timeout_s=60)
-            wait_for("the old log is gone", stands_still, 10)
-            os.kill(replica, signal.SIGCONT)
+            with commits_waiting(cluster, primary):
+                resetting = pool.submit(primary.server.query, "RESET MASTER", timeout_s=60)
+                wait_for("the old log is gone", stands_still, 10)
             time.sleep(20)  # longer than a hang may last
         resetting.result()
     cluster.wait_acknowledged(wire.now_ns(), 15, count=50)
