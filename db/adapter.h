@@ -129,7 +129,6 @@ struct probe_result {
     uint64_t written_epoch;
     unsigned acks;
     bool acks_enforced;
-    bool acks_suspended; /* not enforced, though all settings ask for it: MariaDB during a RESET MASTER */
     /* Nodes whose own replication account may log in here; false: this server's accounts are not one per
      * node. */
     bool acknowledgers_known;
@@ -170,6 +169,7 @@ struct probe_result {
     char relay_log[128];
     uint64_t acknowledged;    /* commits so far that one has */
     uint64_t unacked_commits; /* commits so far that no replica acknowledged; 0 where not reported */
+    bool unacked_by_reset;    /* if that count has grown, MariaDB's RESET MASTER explains it */
     bool standing_by;
     bool applier_may_go_on; /* it stopped over what may be over by now (sql_replica.c) */
     bool offline;           /* it refuses ordinary clients */

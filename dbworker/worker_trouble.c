@@ -178,14 +178,14 @@ void worker_note_expelled(struct worker *worker, const char *sessions)
  * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Only the guard
  * prevents it. Each further one could be lost too, and a gentle fence would take its time.
  *
- * A RESET MASTER lets them go too. Killed in it, the server may have no binary log to start with, and no
- * other may be promoted. So while it lasts, the agent treats it like any rule that is not enforced. */
+ * A RESET MASTER lets them go too, but only once, and the agent then takes the replicas out of the sync set.
+ * A server that is killed in it may have no binary log to start with. */
 bool worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before)
 {
     const struct probe_result *probed = &worker->probed;
 
     if (before->acks == 0 || probed->acks == 0 || probed->unacked_commits <= before->unacked_commits ||
-        probed->acks_suspended || worker->ops.running.id || before->began_us <= worker->ops.changed_us ||
+        probed->unacked_by_reset || worker->ops.running.id || before->began_us <= worker->ops.changed_us ||
         before->began_us <= worker->permit.settled_us || worker->permit.fencing)
         return false;
     log_error("%llu commits: %s", (unsigned long long)(probed->unacked_commits - before->unacked_commits),

@@ -70,7 +70,10 @@ static void judge_rule(const struct probe *probe, struct probe_result *probed)
 
     probed->acks = probe->master_enabled && probe->master_timeout >= RULE_TIMEOUT_MS_MIN ? 1 : 0;
     probed->acks_enforced = probed->acks == 0 || (set_to_wait && probe->status.source_on);
-    probed->acks_suspended = set_to_wait && !probed->acks_enforced;
+    /* The reset switches semi-sync off while it lasts, and clears the server's count at its end. The guard's
+     * follows only with the next commit. */
+    probed->unacked_by_reset = (set_to_wait && !probed->acks_enforced) ||
+                               probe->status.guard_unacked_commits > probe->status.unacked_commits;
 }
 
 /* After a crash that cut off what a replica had held, its own come back by replication. One that somebody
@@ -240,7 +243,8 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     probed->waiting_commits = probe.status.waiting;
     probed->acknowledging_clients = probe.status.clients;
     probed->acknowledgements_sent = probe.status.sent;
-    probed->unacked_commits = probe.status.unacked_commits;
+    probed->unacked_commits =
+        probe.status.guarded ? probe.status.guard_unacked_commits : probe.status.unacked_commits;
     probed->acknowledged = probe.status.acknowledged;
     judge_rule(&probe, probed);
     sql_judge_account(adapter->settings, &probe.replica, probe.status.replica_on && probe.slave_enabled,

@@ -358,6 +358,8 @@ struct semi_sync_status {
     uint64_t acknowledged;    /* those that were */
     uint64_t resets;          /* RESET statements; 0 if not reported */
     uint64_t rows_changed;    /* 0 if not reported */
+    /* unacked_commits as of the last commit, so without a killed one that the guard still holds */
+    uint64_t guard_unacked_commits;
     bool redo_off; /* InnoDB's redo log: after a crash the server never starts again (tried on 9.7) */
 };
 enum error_code sql_semi_sync_status(const struct sql_status_names *names, struct session *session,

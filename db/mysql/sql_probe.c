@@ -43,12 +43,11 @@ static bool sql_judge_refused_write(const struct session *session, struct probe_
 struct semi_sync_reading {
     const struct sql_status_names *names;
     struct semi_sync_status *status;
-    uint64_t guard_unacked_commits;
 };
 
 static void read_semi_sync(void *context, MYSQL_ROW row)
 {
-    struct semi_sync_reading *reading = context;
+    const struct semi_sync_reading *reading = context;
     const struct sql_status_names *names = reading->names;
     struct semi_sync_status *status = reading->status;
 
@@ -69,7 +68,7 @@ static void read_semi_sync(void *context, MYSQL_ROW row)
     else if (names->unacked_commits && strcasecmp(row[0], names->unacked_commits) == 0)
         status->unacked_commits = strtoull(row[1], NULL, 10);
     else if (names->guard_unacked_commits && strcasecmp(row[0], names->guard_unacked_commits) == 0) {
-        reading->guard_unacked_commits = strtoull(row[1], NULL, 10);
+        status->guard_unacked_commits = strtoull(row[1], NULL, 10);
         status->guarded = true;
     } else if (names->redo_log && strcasecmp(row[0], names->redo_log) == 0)
         status->redo_off = !sql_truth(row[1]);
@@ -85,12 +84,7 @@ enum error_code sql_semi_sync_status(const struct sql_status_names *names, struc
     struct semi_sync_reading reading = {.names = names, .status = out};
 
     *out = (struct semi_sync_status){0};
-    TRY(session_ask_rows(session, STATEMENT_SEMI_SYNC_STATUS, NO_ARGUMENTS, read_semi_sync, &reading, err));
-    /* The server's count is too high while the guard holds a killed commit. The guard's is too high from a
-     * RESET MASTER, which clears the server's, until the next commit. */
-    if (out->guarded && reading.guard_unacked_commits < out->unacked_commits)
-        out->unacked_commits = reading.guard_unacked_commits;
-    return ERR_OK;
+    return session_ask_rows(session, STATEMENT_SEMI_SYNC_STATUS, NO_ARGUMENTS, read_semi_sync, &reading, err);
 }
 
 enum error_code sql_probe_for_schemas(struct session *session, struct probe_result *probed, struct error *err)
