@@ -126,6 +126,8 @@ def test_a_replay_that_fails(make_cluster, kind, mark):
     world = Onlookers(make_cluster, kind)
     row = "INSERT INTO shop.people VALUES ('%s')" % mark
     world.primary.server.query("CREATE TABLE shop.people (mail VARCHAR(60) PRIMARY KEY)", row)
+    for node in world.cluster.data:
+        world.backups.configure(node, verify_days=0)  # the next copy would pass, and end the report within seconds
     world.backups.begin()
     wait_for("the replica has the row", lambda: world.replica.server.query("SELECT 1 FROM shop.people"))
     for node in world.cluster.data:
