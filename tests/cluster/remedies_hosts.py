@@ -121,8 +121,9 @@ def ask_again(cluster, _asked, finding):
 def checked_by_too_many(cluster, _primary, replica):
     """By monitoring, say, while one member hangs, and each check waits for that."""
     cluster.arbiter.host.signal("arbiter", signal.SIGSTOP)
-    for _ in range(16):
-        cluster.run.spawn([cluster.run.program("mhactl"), "-s", replica.control, "check"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    command = [cluster.run.program("mhactl"), "-s", replica.control, "check"]
+    checks = [cluster.run.spawn(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for _ in range(17)]
+    wait_for("the one too many is refused", lambda: any(check.poll() is not None for check in checks))
 
 
 @harm("server-not-checked", kinds=("mariadb",), mend=ask_again)
