@@ -27,7 +27,7 @@ int declared_main(void)
     json_auto_t *before = json_load_file(KUBE_DECLARED_FILE, 0, NULL);
     json_auto_t *plan = NULL;
     json_auto_t *passwords = NULL;
-    json_auto_t *result = json_object();
+    json_auto_t *result = declared_under_way();
     char digest[DECLARED_DIGEST_BYTES], troubles[DECLARED_TROUBLES_BYTES] = "";
     struct error err;
 

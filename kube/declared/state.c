@@ -25,6 +25,11 @@ void declared_add_trouble(char troubles[DECLARED_TROUBLES_BYTES], const char *tr
     text_append(troubles, DECLARED_TROUBLES_BYTES, "%s%s", troubles[0] ? "; " : "", trouble);
 }
 
+json_t *declared_under_way(void)
+{
+    return declared_result(NULL, "under way", "");
+}
+
 json_t *declared_result(const json_t *before, const char *digest, const char *troubles)
 {
     json_t *result = json_pack("{s:s}", "digest", digest);

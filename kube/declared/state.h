@@ -19,6 +19,8 @@
 /* Of the plan's `declared`; "": that is empty or missing. */
 void declared_digest(const json_t *declared, char out[DECLARED_DIGEST_BYTES]);
 void declared_add_trouble(char troubles[DECLARED_TROUBLES_BYTES], const char *trouble);
+/* New: KUBE_DECLARED_FILE while a change is applied. It matches no spec, not even one that declares nothing. */
+json_t *declared_under_way(void);
 /* New: KUBE_DECLARED_FILE after a run. What was in effect still counts after one failure, which may be a switchover's doing. */
 json_t *declared_result(const json_t *before, const char *digest, const char *troubles);
 

@@ -291,6 +291,9 @@ static void test_the_operator_passes_it_on(void)
     set(cluster.resource, "spec.accounts", "[]");
     EXPECT("");
     CU_ASSERT(says("UpToDate", "Declaring", ""));
+    object_put(leader, "declared", declared_under_way());
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "Declaring", ""));
     report_applied();
     EXPECT("");
     CU_ASSERT(says("UpToDate", "UpToDate", ""));
