@@ -9,13 +9,18 @@ Q := $(if $(V),,@)
 BUILD := build/$(VARIANT)
 
 CC := gcc
+GCC_MAJOR := $(firstword $(subst ., ,$(shell $(CC) -dumpversion 2>/dev/null)))
+# Stops make once something is to be compiled. An older compiler would only say that it does not know an option.
+check_compiler = $(if $(filter 4 5 6 7 8 9 10 11 12 13 14 15,$(GCC_MAJOR)),$(error $(CC) is version $(GCC_MAJOR), and GCC 16 or later is needed; name it: make CC=gcc-16))
+# For the fuzzers, for coverage and for the cross build.
+CLANG := clang-22
 # Of a build for another architecture (tests/platforms.mk): what the tools' names begin with, what runs the tests, and its libraries.
 CROSS :=
 EMULATOR :=
 SYSROOT :=
 PKG_CONFIG ?= pkg-config
 PROTOC := protoc-c
-CFLAGS_COMMON := -std=gnu11 -O2 -g -fno-omit-frame-pointer -fPIE -D_GNU_SOURCE -DMHA_VERSION='"$(VERSION)"' \
+CFLAGS_COMMON := -std=gnu23 -O2 -g -fno-omit-frame-pointer -fPIE -D_GNU_SOURCE -DMHA_VERSION='"$(VERSION)"' \
 	-Wall -Wextra -Werror -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wpointer-arith -Wwrite-strings -Wno-format-truncation
 # The folder's name stays out of the programs, so that a commit gives the same packages wherever it is built. The compiler takes it from PWD.
 CFLAGS_PACKAGED = -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fdebug-prefix-map="$$PWD"=.
@@ -24,10 +29,10 @@ CFLAGS_VARIANT := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all
 LDFLAGS_VARIANT := -fsanitize=address,undefined -pie
 else
 CFLAGS_VARIANT := $(CFLAGS_PACKAGED)
-LDFLAGS_VARIANT := -pie -Wl,-z,relro,-z,now
+LDFLAGS_VARIANT := -pie -Wl,-z,relro,-z,now,--build-id
 endif
-INCLUDES := -I. -I$(BUILD) -I$(BUILD)/proto
-ALL_CFLAGS = $(CFLAGS_COMMON) $(CFLAGS_VARIANT) $(INCLUDES) $(CFLAGS)
+INCLUDES := -I. -I$(BUILD) -I$(BUILD)/proto --embed-dir=$(BUILD)
+ALL_CFLAGS = $(check_compiler)$(CFLAGS_COMMON) $(CFLAGS_VARIANT) $(INCLUDES) $(CFLAGS)
 ALL_LDFLAGS = $(LDFLAGS_VARIANT) -Wl,--as-needed $(LDFLAGS)
 
 PROTO_LIBS := -lprotobuf-c
@@ -131,26 +136,16 @@ $(BUILD)/%.o: %.c | $(PROTO_H)
 	$(Q)$(CC) $(ALL_CFLAGS) -MMD -MP -c $< -o $@
 
 # The gate's status page is one document: its style and its script are put where it has room for them.
-$(BUILD)/gate/page.o: $(BUILD)/gate/page_text.h
-$(BUILD)/gate/page_text.h: $(addprefix gate/page/page.,html css js)
+$(BUILD)/gate/page.o: $(BUILD)/gate/whole_page.html
+$(BUILD)/gate/whole_page.html: $(addprefix gate/page/page.,html css js)
 	@mkdir -p $(@D)
-	$(Q)sed -e '/<style>/r gate/page/page.css' -e '/<script>/r gate/page/page.js' $< | \
-		sed -e 's/[\\"]/\\&/g' -e 's/.*/"&\\n"/' -e '1s/^/static const char page_text[] = /' -e '$$s/$$/;/' >$@
+	$(Q)sed -e '/<style>/r gate/page/page.css' -e '/<script>/r gate/page/page.js' $< >$@
 
-# Each backup repository gets a README, and the package's script, which ends with the part for its server.
-c_string = echo 'static const char $(1)[] ='; sed -e 's/[\\"?]/\\&/g' -e 's/.*/"&\\n"/' $(2); echo ';'
+# Each backup repository gets the package's script, which ends with the part for its server.
+$(BUILD)/backup/repository/texts.o: $(BUILD)/restore-by-hand.sh
 $(BUILD)/restore-by-hand.sh: $(patsubst %,backup/%/by-hand.sh,repository postgres mysql)
 	@mkdir -p $(@D)
 	$(Q){ cat $<; echo 'if [[ $$kind == postgresql ]]; then'; cat $(word 2,$^); echo else; cat $(word 3,$^); echo fi; } >$@
-$(BUILD)/backup/repository/texts.o: $(BUILD)/backup/repository/texts.h
-$(BUILD)/backup/repository/texts.h: backup/repository/README.in $(BUILD)/restore-by-hand.sh
-	@mkdir -p $(@D)
-	$(Q){ $(call c_string,readme_text,$<); $(call c_string,script_text,$(word 2,$^)); } >$@
-
-$(BUILD)/kube/operator/render.o: $(BUILD)/kube/operator/objects.h
-$(BUILD)/kube/operator/objects.h: kube/operator/objects.json
-	@mkdir -p $(@D)
-	$(Q){ $(call c_string,objects_text,$<); } >$@
 
 $(COMMON_LIB): $(call objects,common/*) $(PROTO_O)
 $(DB_LIB): $(call objects,db db/position db/mysql db/galera db/queue)
@@ -216,7 +211,7 @@ $(BUILD)/mhactl: $(BUILD)/client/ctl/main.o $(CLIENT_LIB) $(DB_LIB) $(COMMON_LIB
 $(MARIADB_GUARD): $(call sorted_files,db/mysql/guard/*)
 	@mkdir -p $(@D)
 	@echo "  CC    $@"
-	$(Q)$(CC) $(GUARD_CFLAGS) -I. $(CFLAGS) -shared -pthread -Wl,--hash-style=both,-z,relro,-z,now,-z,nodelete $(LDFLAGS) $(filter %.c,$^) -o $@
+	$(Q)$(CC) $(GUARD_CFLAGS) -I. $(CFLAGS) -shared -pthread -Wl,--hash-style=both,-z,relro,-z,now,-z,nodelete,--build-id $(LDFLAGS) $(filter %.c,$^) -o $@
 
 # ---- libmha4rdb ----
 

@@ -12,7 +12,11 @@
 #include "common/status/last_check.h"
 #include "common/status/since.h"
 #include "common/status/status.h"
-#include "gate/page_text.h" /* made from page/ */
+
+/* made from page/ */
+static const char page_text[] = {
+#embed "gate/whole_page.html" suffix(, )
+    0};
 
 /* ---- the page ---- */
 

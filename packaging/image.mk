@@ -26,8 +26,8 @@ image-check:
 	@[ -n '$(NATIVE)' ] || { echo "make image: the image is made from Debian's packages; build it on Debian" >&2; exit 1; }
 	@[ -z '$(filter-out arm64,$(FOREIGN))' ] || \
 		{ echo 'make image: this machine builds for $(sort $(NATIVE) arm64); leave $(filter-out arm64,$(FOREIGN)) out of ARCHES' >&2; exit 1; }
-	@[ -z '$(FOREIGN)' ] || command -v aarch64-linux-gnu-gcc >/dev/null || \
-		{ echo 'make image: arm64 needs a cross compiler; run: sudo apt-get install gcc-aarch64-linux-gnu' >&2; exit 1; }
+	@[ -z '$(FOREIGN)' ] || { command -v $(CLANG) && command -v aarch64-linux-gnu-gcc; } >/dev/null || \
+		{ echo 'make image: arm64 needs a cross compiler; run: sudo apt-get install $(CLANG) gcc-aarch64-linux-gnu' >&2; exit 1; }
 
 # PostgreSQL's headers give the same guard on amd64 and arm64, as tests/image_platforms.py shows.
 image-layers: PG_CONFIGS += $(wildcard build/headers/*/bin/pg_config)

@@ -9,7 +9,7 @@ PG_CONFIGS ?= $(wildcard $(PG_CONFIG_PLACES) $(addprefix $(UNPACKED_HEADERS),$(P
 PG_MAJOR :=
 GUARDS := build/guard
 GUARD_SOURCE := db/postgres/guard/mha4rdb_guard.c
-GUARD_CFLAGS = $(filter-out -fPIE,$(CFLAGS_COMMON)) $(CFLAGS_PACKAGED) -fPIC -fno-strict-aliasing -fwrapv
+GUARD_CFLAGS = $(check_compiler)$(filter-out -fPIE,$(CFLAGS_COMMON)) $(CFLAGS_PACKAGED) -fPIC -fno-strict-aliasing -fwrapv
 
 # Runs $(1) for each of them, with $$config, $$major and $$headers.
 each_postgresql = set -e; for config in $(PG_CONFIGS); do \
@@ -35,7 +35,7 @@ guard: ## build mha4rdb_guard for each PostgreSQL whose headers are installed (b
 	$(Q)$(call each_postgresql,library=$(GUARDS)/$$major/mha4rdb_guard.so; \
 		if [ ! -e $$library ] || [ $(GUARD_SOURCE) -nt $$library ] || [ packaging/postgresql.mk -nt $$library ]; then \
 			echo "  CC    $$library"; mkdir -p $(GUARDS)/$$major; : >$(GUARDS)/xlocale.h; \
-			$(CC) $(GUARD_CFLAGS) $(CFLAGS) -isystem "$$headers" -idirafter $(GUARDS) -shared -Xlinker --hash-style=both -z relro -z now $(GUARD_SOURCE) -o $$library.$$$$; \
+			$(CC) $(GUARD_CFLAGS) $(CFLAGS) -isystem "$$headers" -idirafter $(GUARDS) -shared -Xlinker --hash-style=both -Xlinker --build-id -z relro -z now $(GUARD_SOURCE) -o $$library.$$$$; \
 			mv $$library.$$$$ $$library; \
 		fi)
 

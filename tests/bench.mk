@@ -15,7 +15,7 @@ $(BUILD)/tests/bench/requests $(BUILD)/tests/bench/job_cycles: $(BUILD)/%: %.c
 # Of the ordinary clients those on Node.js need a package from its registry; without it the bench leaves them out, and says so.
 build/node/node_modules/mysql2:
 	@echo "  FETCH build/node"
-	$(Q)mkdir -p build/node && npm install --prefix build/node --no-audit --no-fund --loglevel=error mysql2@3 || true
+	$(Q)mkdir -p build/node && npm install --prefix build/node --no-audit --no-fund --loglevel=error mysql2@^3.27 || true
 
 $(BUILD)/tests/bench/log: $(BUILD)/tests/bench/log.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz

@@ -11,7 +11,8 @@ COUNTERS := $(file <build/counters)
 ifneq ($(and $(COUNTERS),$(filter san release,$(VARIANT))),)
 # %c: the counters are in the mapped file all the time, so a process that is killed loses none. Warnings are for gcc to give.
 # No build ID: clang cannot find it in a program that patchelf has changed, which would shift its counters in the file that it shares with the original.
-CC := clang -w -fprofile-instr-generate=$(COUNTERS)/%m%c.profraw -fcoverage-mapping -mllvm -runtime-counter-relocation -Wl,--build-id=none
+CC := $(CLANG) -w -fprofile-instr-generate=$(COUNTERS)/%m%c.profraw -fcoverage-mapping -mllvm -runtime-counter-relocation -Wl,--build-id=none
+LDFLAGS_VARIANT += -Wl,--build-id=none
 # A static function is known by this name and its own. Without the folder, those of two files main.c would be one.
 ALL_CFLAGS += -Xclang -main-file-name -Xclang $<
 ifeq ($(VARIANT),san)

@@ -77,8 +77,8 @@ def counted(compiled, raw):
         return files
     with tempfile.NamedTemporaryFile() as nothing, tempfile.NamedTemporaryFile() as profile:
         # A process may be killed while it makes a file, which must not cost the other files.
-        subprocess.run(["llvm-profdata", "merge", "--failure-mode=all", "-o", profile.name, nothing.name, *raw], check=True)
-        done = subprocess.run(["llvm-cov", "export", "--format=lcov", "--instr-profile", profile.name, "--ignore-filename-regex=^%s/(tests|build)/"
+        subprocess.run(["llvm-profdata-22", "merge", "--failure-mode=all", "-o", profile.name, nothing.name, *raw], check=True)
+        done = subprocess.run(["llvm-cov-22", "export", "--format=lcov", "--instr-profile", profile.name, "--ignore-filename-regex=^%s/(tests|build)/"
                                % ROOT, compiled[0], *("--object=%s" % each for each in compiled[1:])], capture_output=True, text=True)
     if done.returncode:
         sys.exit("coverage: llvm-cov: " + done.stderr)
@@ -167,6 +167,6 @@ def report(build):
 if __name__ == "__main__":
     if os.geteuid():
         sys.exit("coverage: root is needed: use sudo")
-    if not (shutil.which("clang") and shutil.which("llvm-cov")):
-        sys.exit("coverage: clang and llvm-cov are needed; run: sudo make full-deps")
+    if not (shutil.which("clang-22") and shutil.which("llvm-cov-22")):
+        sys.exit("coverage: clang-22 and llvm-cov-22 are needed; run: sudo make full-deps")
     sys.exit({"run": run, "report": report}[sys.argv[1]](sys.argv[2:]))

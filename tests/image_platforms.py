@@ -81,6 +81,6 @@ def test_the_headers_of_amd64_give_the_guard_that_those_of_arm64_give(tmp_path):
     (own,) = BUILD.glob("sysroot-arm64-postgresql/usr/include/postgresql/*/server")
     for name, headers in {"own": own, "borrowed": Path("/usr/include/postgresql", own.parent.name, "server")}.items():
         assert ("aarch64" in (headers / "pg_config.h").read_text()) == (name == "own")
-        run("aarch64-linux-gnu-gcc", "--sysroot", BUILD / "sysroot-arm64", "-O2", "-fPIC", "-D_GNU_SOURCE", '-DMHA_VERSION="0"', "-isystem", headers,
-            "-c", BUILD.parent / "db/postgres/guard/mha4rdb_guard.c", "-o", tmp_path / name)
+        run("clang-22", "--target=aarch64-linux-gnu", "--sysroot", BUILD / "sysroot-arm64", "-std=gnu23", "-O2", "-fPIC", "-D_GNU_SOURCE",
+            '-DMHA_VERSION="0"', "-isystem", headers, "-c", BUILD.parent / "db/postgres/guard/mha4rdb_guard.c", "-o", tmp_path / name)
     assert (tmp_path / "own").read_bytes() == (tmp_path / "borrowed").read_bytes()

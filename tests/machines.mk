@@ -8,7 +8,7 @@ MACHINES_PACKAGES = debootstrap systemd-container
 # SETUP=1: set up by `mhactl setup` and `mhactl join`; SETUP=pair: of two servers that replicate already; SETUP=host: what these commands do to
 # their own host, on one machine. TESTS="mysql leave": on MySQL, those of that name. Without SETUP, TESTS=access: hooks, roles, library and
 # maintenance alone. SETUP=readme: the README's commands and a power cut of each host; TESTS=arbiter or TESTS=three: one of its two clusters.
-# DEBIAN=12 or DEBIAN=13: the machines' release, if it is not this machine's.
+# DEBIAN=12 or DEBIAN=13: the machines' release, if it is not this machine's; that needs micromamba.
 machines_setup = $(or $(patsubst %,%.py,$(filter pair readme,$(SETUP))),$(patsubst %,one_%.py,$(filter host,$(SETUP))),three_commands.py)
 machines_python = $(AS_ROOT) env MHA_DEBIAN=$(DEBIAN) $(PYTHON)
 ifeq ($(SERVER),postgresql)

@@ -1,10 +1,15 @@
 /* The README and the script, which are there for whoever has lost everything else. Nothing here relies on them. */
-#include "backup/repository/texts.h"
-
 #include <stdlib.h>
 #include <string.h>
 
 #include "backup/repository/internal.h"
+
+static const char readme_text[] = {
+#embed "README.in" suffix(, )
+    0};
+static const char script_text[] = {
+#embed "restore-by-hand.sh" suffix(, )
+    0};
 
 static const struct {
     const char *file, *text;

@@ -9,7 +9,6 @@
 #include "kube/operator/declarations.h"
 #include "kube/operator/egress.h"
 #include "kube/operator/extension.h"
-#include "kube/operator/objects.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/template.h"
 #include "kube/pod/engine.h"
@@ -22,6 +21,10 @@
     "affinity antiAffinity priorityClassName podLabels podAnnotations podSecurityContext podTemplate"
 #define RESTART_DATABASES \
     RESTART_ALL " raftConfig.probeTimeout image resources settings backup serviceAccountAnnotations"
+
+static const char objects_text[] = {
+#embed "objects.json" suffix(, )
+    0};
 
 static json_t *fill_template(const char *name, const json_t *values)
 {

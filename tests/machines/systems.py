@@ -112,6 +112,17 @@ def system(name, packages):
     return path
 
 
+def fetch_gcc():
+    """The folder of conda-forge's GCC 16, since these releases have none."""
+    path = os.path.join(PLACE, "gcc-16")
+    if not os.path.exists(path):
+        with whole_or_not(path) as part:
+            sh("micromamba", "create", "--quiet", "--yes", "--prefix", part, "--override-channels", "--channel", "conda-forge", "gcc=16")
+            for specs in glob.glob(part + "/lib/gcc/*/*/specs"):  # they would put this folder into the programs' search path
+                os.unlink(specs)
+    return path
+
+
 def build_packages():
     """`make repository` on the chosen release. On this machine's own, make has done that already."""
     if RELEASE == OWN_RELEASE:
@@ -121,7 +132,8 @@ def build_packages():
     builder = system("builder", " ".join(needed))
     print("machines: building the packages on Debian %s" % RELEASE, flush=True)
     os.makedirs(BUILD, exist_ok=True)
-    inside(builder, "make -C /src -j%d CFLAGS=-g0 deb" % os.cpu_count(), [(ROOT, "/src"), (BUILD, "/src/build")])
+    inside(builder, "make -C /src -j%d CC='/compiler/bin/gcc --sysroot=/' CFLAGS=-g0 deb" % os.cpu_count(),
+           [(ROOT, "/src"), (BUILD, "/src/build"), (fetch_gcc(), "/compiler")])
     sh("sh", os.path.join(ROOT, "packaging/deb/repository.sh"), DEBS, REPOSITORY)
 
 

@@ -43,7 +43,7 @@ def lacks(driver):
                                capture_output=True)
         return "the package mysql2 is not in build/node (make build/node/node_modules/mysql2)" if found.returncode else None
     except FileNotFoundError:
-        return "there is no Node.js (Debian's packages nodejs and npm)"
+        return "there is no Node.js; install version 26, with npm"
 
 
 class Notes:
