@@ -32,7 +32,9 @@ CFLAGS_VARIANT := $(CFLAGS_PACKAGED)
 LDFLAGS_VARIANT := -pie -Wl,-z,relro,-z,now,--build-id
 endif
 INCLUDES := -I. -I$(BUILD) -I$(BUILD)/proto --embed-dir=$(BUILD)
-ALL_CFLAGS = $(check_compiler)$(CFLAGS_COMMON) $(CFLAGS_VARIANT) $(INCLUDES) $(CFLAGS)
+# protobuf-c's code relies on {0} to clear a whole union, as clang does and GCC did until 14. Without this it frees stale pointers.
+ZERO_UNIONS = $(if $(findstring clang,$(CC)),,-fzero-init-padding-bits=all)
+ALL_CFLAGS = $(check_compiler)$(CFLAGS_COMMON) $(ZERO_UNIONS) $(CFLAGS_VARIANT) $(INCLUDES) $(CFLAGS)
 ALL_LDFLAGS = $(LDFLAGS_VARIANT) -Wl,--as-needed $(LDFLAGS)
 
 PROTO_LIBS := -lprotobuf-c

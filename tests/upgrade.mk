@@ -14,7 +14,8 @@ last-release: build/releases/$(lastword $(RELEASES))/built
 
 # Warnings of a compiler that came later are no faults of a release.
 # Only the first release is optimised, as `make bench` measures it; the others are built in less than half the time.
-IN_RELEASE = --no-print-directory -s -C $(@D) VARIANT=release CFLAGS="-Wno-error -g0 $(if $(filter-out $(firstword $(RELEASES)),$*),-O0 -w)"
+IN_RELEASE = --no-print-directory -s -C $(@D) VARIANT=release \
+	CFLAGS="-Wno-error -g0 -fzero-init-padding-bits=all $(if $(filter-out $(firstword $(RELEASES)),$*),-O0 -w)"
 
 build/releases/%/built: | tests/cluster/upgrade/extract.sh
 	@echo "  PAST  $*"
