@@ -9,9 +9,8 @@ Q := $(if $(V),,@)
 BUILD := build/$(VARIANT)
 
 CC := gcc
-GCC_MAJOR := $(firstword $(subst ., ,$(shell $(CC) -dumpversion 2>/dev/null)))
-# Stops make once something is to be compiled. An older compiler would only say that it does not know an option.
-check_compiler = $(if $(filter 4 5 6 7 8 9 10 11 12 13 14 15,$(GCC_MAJOR)),$(error $(CC) is version $(GCC_MAJOR), and GCC 16 or later is needed; name it: make CC=gcc-16))
+GCC := $(CC)
+GCC_MAJOR := $(firstword $(subst ., ,$(shell $(GCC) -dumpversion 2>/dev/null)))
 # For the fuzzers, for coverage and for the cross build.
 CLANG := clang-22
 # Of a build for another architecture (tests/platforms.mk): what the tools' names begin with, what runs the tests, and its libraries.
@@ -32,9 +31,11 @@ CFLAGS_VARIANT := $(CFLAGS_PACKAGED)
 LDFLAGS_VARIANT := -pie -Wl,-z,relro,-z,now,--build-id
 endif
 INCLUDES := -I. -I$(BUILD) -I$(BUILD)/proto --embed-dir=$(BUILD)
+# Stops make once something is to be compiled. An older compiler would only say that it does not know an option.
+check_gcc = $(if $(filter 4 5 6 7 8 9 10 11 12 13 14 15,$(GCC_MAJOR)),$(error $(GCC) is version $(GCC_MAJOR), and GCC 16 or later is needed; name it: make CC=gcc-16))
 # protobuf-c's code relies on {0} to clear a whole union, as clang does and GCC did until 14. Without this it frees stale pointers.
-ZERO_UNIONS = $(if $(findstring clang,$(CC)),,-fzero-init-padding-bits=all)
-ALL_CFLAGS = $(check_compiler)$(CFLAGS_COMMON) $(ZERO_UNIONS) $(CFLAGS_VARIANT) $(INCLUDES) $(CFLAGS)
+CFLAGS_GCC = $(if $(findstring clang,$(CC)),,$(check_gcc)-fzero-init-padding-bits=all)
+ALL_CFLAGS = $(CFLAGS_COMMON) $(CFLAGS_GCC) $(CFLAGS_VARIANT) $(INCLUDES) $(CFLAGS)
 ALL_LDFLAGS = $(LDFLAGS_VARIANT) -Wl,--as-needed $(LDFLAGS)
 
 PROTO_LIBS := -lprotobuf-c

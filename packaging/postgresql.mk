@@ -9,7 +9,7 @@ PG_CONFIGS ?= $(wildcard $(PG_CONFIG_PLACES) $(addprefix $(UNPACKED_HEADERS),$(P
 PG_MAJOR :=
 GUARDS := build/guard
 GUARD_SOURCE := db/postgres/guard/mha4rdb_guard.c
-GUARD_CFLAGS = $(check_compiler)$(filter-out -fPIE,$(CFLAGS_COMMON)) $(CFLAGS_PACKAGED) -fPIC -fno-strict-aliasing -fwrapv
+GUARD_CFLAGS = $(filter-out -fPIE,$(CFLAGS_COMMON)) $(CFLAGS_GCC) $(CFLAGS_PACKAGED) -fPIC -fno-strict-aliasing -fwrapv
 
 # Runs $(1) for each of them, with $$config, $$major and $$headers.
 each_postgresql = set -e; for config in $(PG_CONFIGS); do \

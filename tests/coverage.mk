@@ -11,7 +11,7 @@ COUNTERS := $(file <build/counters)
 ifneq ($(and $(COUNTERS),$(filter san release,$(VARIANT))),)
 # %c: the counters are in the mapped file all the time, so a process that is killed loses none. Warnings are for gcc to give.
 # No build ID: clang cannot find it in a program that patchelf has changed, which would shift its counters in the file that it shares with the original.
-CC := $(CLANG) -w -fprofile-instr-generate=$(COUNTERS)/%m%c.profraw -fcoverage-mapping -mllvm -runtime-counter-relocation -Wl,--build-id=none
+override CC := $(CLANG) -w -fprofile-instr-generate=$(COUNTERS)/%m%c.profraw -fcoverage-mapping -mllvm -runtime-counter-relocation -Wl,--build-id=none
 LDFLAGS_VARIANT += -Wl,--build-id=none
 # A static function is known by this name and its own. Without the folder, those of two files main.c would be one.
 ALL_CFLAGS += -Xclang -main-file-name -Xclang $<
@@ -20,7 +20,7 @@ ifeq ($(VARIANT),san)
 CFLAGS_VARIANT += -D__SANITIZE_ADDRESS__ -fno-sanitize=pointer-overflow,float-cast-overflow
 endif
 # The hosts, and what is preloaded into the servers.
-$(addprefix $(BUILD)/tests/cluster/,hostd hostctl %.so drivers/%): CC := gcc
+$(addprefix $(BUILD)/tests/cluster/,hostd hostctl %.so drivers/%): override CC := $(GCC)
 endif
 
 .PHONY: coverage coverage-build coverage-check

@@ -14,6 +14,7 @@ VARIANT = san
 BUILD = build/san
 PYTHON = %s
 CHECK_MAKE = $(MAKE)
+CLANG = clang-22
 include tests/coverage.mk
 .PHONY: programs guard build/san/mha4rdb-kube build/san/liblibrary.a
 .SECONDARY:

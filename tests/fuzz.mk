@@ -5,7 +5,7 @@ MEMORY_DISK = $(BUILD)/tests/unit/memory_files.o $(BUILD)/tests/unit/memory_cras
 FUZZ_PROGRAMS := $(FUZZ_TARGETS:%=$(BUILD)/tests/fuzz/fuzz_%)
 
 ifeq ($(VARIANT),fuzz)
-CC := $(CLANG)
+override CC := $(CLANG)
 CFLAGS_VARIANT := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -Wno-unknown-warning-option
 LDFLAGS_VARIANT := -fsanitize=fuzzer,address,undefined -pie
 endif

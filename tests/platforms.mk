@@ -22,7 +22,7 @@ ARM64_TOOLS := age ca-certificates rclone zstd
 ifeq ($(VARIANT),arm64)
 CROSS := aarch64-linux-gnu-
 # Debian 12's cross gcc does not know C23. Warnings are for gcc to give.
-CC := $(CLANG) -w --target=aarch64-linux-gnu --gcc-toolchain=/usr --sysroot=$(ARM64_ROOT)
+override CC := $(CLANG) -w --target=aarch64-linux-gnu --gcc-toolchain=/usr --sysroot=$(ARM64_ROOT)
 ARM64_FLAGS_OF = $(shell PKG_CONFIG_SYSROOT_DIR=$(ARM64_ROOT) PKG_CONFIG_LIBDIR=$(ARM64_ROOT)/usr/lib/aarch64-linux-gnu/pkgconfig $(PKG_CONFIG) $(1))
 NL_CFLAGS := $(call ARM64_FLAGS_OF,--cflags libnl-3.0)
 MYSQL_CFLAGS := $(call ARM64_FLAGS_OF,--cflags mysqlclient)
