@@ -99,12 +99,12 @@ def no_new_log(server):
 
 @contextlib.contextmanager
 def commits_waiting(cluster, primary):
-    [replica] = cluster.other(primary).host.processes("mariadbd")
+    replica = cluster.other(primary).host
     waiting = "SHOW GLOBAL STATUS WHERE Variable_name = 'Rpl_semi_sync_master_wait_sessions' AND Value > 0"
-    os.kill(replica, signal.SIGSTOP)
+    replica.signal("database", signal.SIGSTOP)
     wait_for("a commit waits", lambda: primary.server.query(waiting), 5)
     yield
-    os.kill(replica, signal.SIGCONT)
+    replica.signal("database", signal.SIGCONT)
 
 
 @pytest.mark.full
@@ -113,11 +113,11 @@ def test_mariadb_is_not_killed_after_a_quick_reset(make_cluster):
     cluster = make_cluster(kind="mariadb", rejoin="auto")
     primary = cluster.begin()
     cluster.wait_acknowledged(wire.now_ns(), count=500)
-    server = primary.host.processes("mariadbd")
+    server = primary.host.status("database")  # with its pid
     with commits_waiting(cluster, primary):
         primary.server.query("RESET MASTER", timeout_s=60)
         cluster.wait_acknowledged(wire.now_ns(), 15, count=50)
-    assert primary.host.processes("mariadbd") == server
+    assert primary.host.status("database") == server
     cluster.wait_in_sync(90)
     assert not cluster.judge()
 

@@ -45,7 +45,7 @@ def test_the_forecast_comes_true_on_mariadb(make_cluster):
     takeover = r"If %s fails: (%s) or (%s) takes over, nothing is lost; writes stop for about " % (home.name, names, names)
 
     def all_is_well(status):
-        return status["redundant"] and status["commits_in_two_sites"] and re.match(takeover, line_of(status, home.name)) and \
+        return status["redundant"] and status.get("commits_in_two_sites") and re.match(takeover, line_of(status, home.name)) and \
             not any(node["waiting_for"] for node in status["nodes"] if node["role"] == "replica")
     for node in cluster.data:
         status = wait_status(cluster, node, "%s foresees a takeover" % node.name, all_is_well)

@@ -282,7 +282,8 @@ static void slow_reader(void)
 
     side_open(&server, "shop", key_one, "127.0.0.1:0");
     raw_dial(&raw, net_port(server.net));
-    CU_ASSERT_FATAL(wait_for(&server.accepted, 1, WAIT_MS));
+    CU_ASSERT(SSL_write(raw.ssl, "\x00\x00\x00\x02hi", 6) == 6); /* a silent one is closed after a while */
+    CU_ASSERT_FATAL(wait_for(&server.frames, 1, WAIT_MS));
     while (sent < 10000 && net_conn_send(server.conn, block, sizeof block)) {
         sent++;
         if (sent % 16 == 0)
