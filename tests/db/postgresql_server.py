@@ -1,6 +1,8 @@
 """PostgreSQL servers: the distribution's newest, or those in the folder that MHA_POSTGRESQL names. They are set up with the samples."""
 
 import contextlib
+import ctypes
+import functools
 import glob
 import os
 import shutil
@@ -16,6 +18,7 @@ from sql_server import AGENT_PASSWORD, REPLICATION_PASSWORD, ROOT, SERVER_UID, a
 
 REPLICATION_USER = "mha4rdb_replication"
 SMALL = "shared_buffers = 8MB\nmax_connections = 30\nwal_keep_size = 32MB\nmin_wal_size = 2MB\nlog_line_prefix = '%m %b[%p] '\n"
+CLONE_NEWIPC = 0x08000000
 HBA = """local all postgres trust
 local all mha4rdb scram-sha-256
 host replication,postgres mha4rdb_replication 127.0.0.1/32 scram-sha-256
@@ -33,8 +36,16 @@ def sample(name):
         return f.read()
 
 
+@functools.cache  # once: earlier servers may still be running
+def own_shared_memory():
+    """A killed server leaves its segments behind. Those of System V now end with this process, so servers are set to use no others."""
+    if ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWIPC) != 0:
+        raise OSError(ctypes.get_errno(), "unshare")
+
+
 class Template:
     def __init__(self):
+        own_shared_memory()
         self.root = tempfile.mkdtemp(prefix=f"mha-db-{os.getpid()}-", dir="/dev/shm" if os.access("/dev/shm", os.W_OK) else None)
         os.chmod(self.root, 0o755)
         self.data = os.path.join(self.root, "template")
@@ -56,7 +67,7 @@ class Template:
         with open(os.path.join(self.data, "PG_VERSION")) as f:
             settings = sample("postgresql.conf").replace("#reserved_", "reserved_" if int(f.read()) >= 16 else "#reserved_")
         with open(os.path.join(self.data, "postgresql.conf"), "a") as f:
-            f.write(settings + SMALL + f"listen_addresses = '{Server.host}'\n")
+            f.write(settings + SMALL + f"listen_addresses = '{Server.host}'\ndynamic_shared_memory_type = sysv\n")
         with open(os.path.join(self.data, "pg_hba.conf"), "w") as f:
             f.write(HBA)
         server = Server(self, 0, data=self.data).start(closed=False)
