@@ -33,11 +33,15 @@ class S3:
                                     "region = none\nendpoint = http://%s:8333\n" % (secret, self.host.address))
 
     def rclone(self, *arguments, check=True):
-        return self.host.run_command("env", "-i", "rclone", "--config", self.config, "--retries=1", "--low-level-retries=1", *arguments,
-                                     check=check, input="ready")
+        """With rclone's usual retries: while SeaweedFS makes a bucket's volumes, it answers some uploads with error 500."""
+        result = self.host.run_command("env", "-i", "rclone", "--config", self.config, *arguments, input="ready")
+        if check and result.returncode != 0:
+            raise BedError("rclone %s: %s\n-- %s\n%s" % (" ".join(arguments), result.stderr, SERVICE, self.host.log(SERVICE)[-3000:]))
+        return result
 
     def wait_ready(self):
-        wait_for("the bucket takes a file", lambda: self.rclone("rcat", "s3:backups/ready", check=False).returncode == 0, 120, 1)
+        upload = ("--retries=1", "--low-level-retries=1", "rcat", "s3:backups/ready")
+        wait_for("the bucket takes a file", lambda: self.rclone(*upload, check=False).returncode == 0, 120, 1)
 
     def files(self):
         return sorted(self.rclone("lsf", "-R", "--files-only", "s3:backups").stdout.split())
