@@ -3,8 +3,11 @@
 Nobody needs an SST, except after a power cut: Galera does not sync its cache.
 """
 
+import signal
+
 import pytest
 
+from bed import wire
 from bed.cluster import ONE_DISK
 from bed.galera import Galera
 from bed.galera_cluster import FORMS
@@ -59,6 +62,24 @@ def test_all_servers_are_killed_and_restarted_at_once(make_cluster):
     assert bootstraps(cluster) == 2
 
 
+@pytest.mark.parametrize("apart", [False, True], ids=["together", "one_by_one"])
+def test_both_servers_are_back_before_garbd_has_given_them_up(make_cluster, apart):
+    """That takes it five seconds. If it reached the new component meanwhile, writes would stop again, or need another bootstrap."""
+    cluster, writer, other = begun(make_cluster, 2)
+    if apart:
+        Killed.down([other])
+        wait_for("garbd misses it", lambda: "reconnecting to" in cluster.arbiter.host.log("garbd"))
+        Killed.up([other])
+    for node in [writer] if apart else cluster.data:
+        node.host.signal("database", signal.SIGKILL)
+    killed = wire.now_ns()
+    wait_for("a bootstrap", lambda: bootstraps(cluster) > 1, 60)
+    ends_well(cluster)
+    writes = cluster.writes()
+    assert bootstraps(cluster) == 2
+    assert [(end - begin) // 1_000_000 for begin, end in writes.gaps(4000) if begin >= writes.first_ack_after(killed).acked] == []
+
+
 @pytest.mark.parametrize("garbd", ["ours", "plain"])
 def test_garbd_is_left_alone_as_the_primary_component(make_cluster, garbd):
     """Ours ends then. A plain one never looks for the servers again, so the cluster is not redundant until an operator restarts it."""
@@ -67,7 +88,8 @@ def test_garbd_is_left_alone_as_the_primary_component(make_cluster, garbd):
     writer = cluster.begin()
     other = cluster.other(writer)
     Clean.down([other, writer])
-    wait_for("garbd is alone", lambda: "primary = yes, bootstrap = no, my_idx = 0, memb_num = 1" in cluster.arbiter.host.log("garbd"))
+    alone = "garbd is alone, and ends" if garbd == "ours" else "primary = yes, bootstrap = no, my_idx = 0, memb_num = 1"
+    wait_for("garbd is alone", lambda: alone in cluster.arbiter.host.log("garbd"))
     Clean.up([other, writer])
     if garbd == "plain":
         cluster.wait_component(cluster.data)
