@@ -12,7 +12,7 @@ from bed.cluster import ONE_DISK
 from bed.galera import Galera
 from bed.galera_cluster import FORMS
 from bed.host import wait_for
-from galera_steps import FULL, Clean, Killed, PowerCut, begun, bootstraps, ends_well, serves, shown, wait_for_missing, whole
+from galera_steps import FULL, Clean, Killed, PowerCut, begun, bootstraps, ends_well, leave_behind, serves, shown, wait_for_missing, whole
 
 pytestmark = FULL
 
@@ -62,13 +62,19 @@ def test_all_servers_are_killed_and_restarted_at_once(make_cluster):
     assert bootstraps(cluster) == 2
 
 
+def garbd_log_from_now(cluster):
+    earlier = len(cluster.arbiter.host.log("garbd"))
+    return lambda: cluster.arbiter.host.log("garbd")[earlier:]
+
+
 @pytest.mark.parametrize("apart", [False, True], ids=["together", "one_by_one"])
 def test_both_servers_are_back_before_garbd_has_given_them_up(make_cluster, apart):
     """That takes it five seconds. If it reached the new component meanwhile, writes would stop again, or need another bootstrap."""
     cluster, writer, other = begun(make_cluster, 2)
+    garbd_says = garbd_log_from_now(cluster)
     if apart:
         Killed.down([other])
-        wait_for("garbd misses it", lambda: "reconnecting to" in cluster.arbiter.host.log("garbd"))
+        wait_for("garbd misses it", lambda: "reconnecting to" in garbd_says())
         Killed.up([other])
     for node in [writer] if apart else cluster.data:
         node.host.signal("database", signal.SIGKILL)
@@ -78,6 +84,20 @@ def test_both_servers_are_back_before_garbd_has_given_them_up(make_cluster, apar
     writes = cluster.writes()
     assert bootstraps(cluster) == 2
     assert [(end - begin) // 1_000_000 for begin, end in writes.gaps(4000) if begin >= writes.first_ack_after(killed).acked] == []
+    until_its_end, ended, _ = garbd_says().partition("garbd is alone, and ends")
+    assert ended and "New COMPONENT" not in until_its_end  # a slow machine may take longer than those seconds
+
+
+def test_garbd_stays_through_a_reset_if_the_last_server_needs_its_vote(make_cluster):
+    cluster, writer, other = begun(make_cluster, 2)
+    leave_behind(cluster, other)
+    garbd_says = garbd_log_from_now(cluster)
+    cluster.arbiter.host.run_command("ss", "--kill", "dst", writer.host.address, "( sport = :4567 or dport = :4567 )", check=True)
+    wait_for("garbd connects again", lambda: "connection established" in garbd_says())
+    assert serves(cluster) is writer
+    assert bootstraps(cluster) == 1
+    Clean.up([other])
+    ends_well(cluster)
 
 
 @pytest.mark.parametrize("garbd", ["ours", "plain"])
@@ -88,8 +108,7 @@ def test_garbd_is_left_alone_as_the_primary_component(make_cluster, garbd):
     writer = cluster.begin()
     other = cluster.other(writer)
     Clean.down([other, writer])
-    alone = "garbd is alone, and ends" if garbd == "ours" else "primary = yes, bootstrap = no, my_idx = 0, memb_num = 1"
-    wait_for("garbd is alone", lambda: alone in cluster.arbiter.host.log("garbd"))
+    wait_for("garbd is alone", lambda: "primary = yes, bootstrap = no, my_idx = 0, memb_num = 1" in cluster.arbiter.host.log("garbd"))
     Clean.up([other, writer])
     if garbd == "plain":
         cluster.wait_component(cluster.data)
