@@ -2,7 +2,8 @@
 """planted.py [TARGET...] - shows that each fuzz target can fail.
 
 For each target a bug is planted in a copy of the tree (a check dropped, a bound off by one); the bounded run of `make
-fuzz-check` must find it. Prints a line each and a last one; run from the top folder, after `make fuzz-check`."""
+fuzz-check` must find it. So that this is not left to chance, keep an input that shows it in the corpus, with a name that begins with `seed-`.
+Prints a line each and a last one; run from the top folder, after `make fuzz-check`."""
 import os
 import re
 import shutil

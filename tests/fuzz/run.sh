@@ -1,7 +1,7 @@
 #!/bin/sh
 # run.sh check|merge|SECONDS TARGET... - runs fuzz targets that are built (tests/fuzz.mk), two at a time.
 #
-# check: the kept corpus and a fixed number of runs from it, from a fixed seed: the same every time.
+# check: the kept corpus and a fixed number of runs from it, from a fixed seed. Even so, two runs can try different inputs.
 # SECONDS: so long each, from a new seed; what is found grows build/fuzz/found/TARGET.
 # merge: the smallest part of the kept corpus and of what was found that reaches the same becomes the kept corpus.
 set -u
