@@ -153,6 +153,7 @@ def test_another_subnet(hosts, server):
         db1.shell("sed -i '/mha4rdb/s,samenet,all,' " + db1.sql("SHOW hba_file"))
         db1.sql("SELECT pg_reload_conf()")
     else:
+        wait_forgotten("db2", db1)  # or its account is listed, and gone before its turn
         for user in db1.sql("SELECT User FROM mysql.user WHERE Host = '192.0.2.%'").split():
             db1.sql("SET SESSION sql_log_bin = 0; RENAME USER {0}@'192.0.2.%' TO {0}@'%'".format(user))
     print(db3.shell(line))
