@@ -154,6 +154,8 @@ def test_another_subnet(hosts, server):
         db1.sql("SELECT pg_reload_conf()")
     else:
         wait_forgotten("db2", db1)  # or its account is listed, and gone before its turn
+        granted = "SELECT Repl_slave_priv FROM mysql.user WHERE User = 'mha4rdb_db3'"
+        wait_for("db3 has an account to rename", lambda: db1.sql(granted) == "Y", 30, 0.5)
         for user in db1.sql("SELECT User FROM mysql.user WHERE Host = '192.0.2.%'").split():
             db1.sql("SET SESSION sql_log_bin = 0; RENAME USER {0}@'192.0.2.%' TO {0}@'%'".format(user))
     print(db3.shell(line))
