@@ -245,6 +245,11 @@ def begins(test, beginnings):
     return any(fnmatch.fnmatchcase(test, "tests/%s*" % beginning) for beginning in beginnings)
 
 
+def first_listing(test, table):
+    """The first key of the table whose beginnings fit; or None."""
+    return next((key for key, beginnings in table.items() if begins(test, beginnings)), None)
+
+
 def suites_of(test):
     suites = {suite for suite, beginnings in SUITES.items() if begins(test, beginnings)}
     if test.startswith("tests/db/") and server_of(test):
@@ -277,17 +282,16 @@ def slice_of(test):
         if test.startswith("tests/%s/" % folder):
             return name
     if test.startswith("tests/cluster/galera/"):
-        return next((name for name, files in GALERA_SLICES.items() if begins(test, files)), "galera")
+        return first_listing(test, GALERA_SLICES) or "galera"
     if test.startswith("tests/cluster/backup/"):
         if "galera" in case.split("-"):
             return "galera-backups"
-        listed = next((kind for kind, beginnings in BACKUPS_ON.items() if begins(test, beginnings)), None)
         # A file that is named after MySQL has MariaDB's cases too.
-        return "backup-" + (server_of(test.partition("::")[2]) or listed or server_of(test) or "postgresql")
+        return "backup-" + (server_of(test.partition("::")[2]) or first_listing(test, BACKUPS_ON) or server_of(test) or "postgresql")
     if test.startswith(("tests/cluster/test_sites.py", "tests/cluster/test_sites_distant.py")):
         return "sites-" + server_of(test)
     named = re.search("|".join(CASES), case)
-    return named[0] if named else server_of(test) or next(name for name, files in OTHER_SLICES.items() if begins(test, files))
+    return named[0] if named else server_of(test) or first_listing(test, OTHER_SLICES)
 
 
 # ---- the plugin ----
