@@ -75,17 +75,8 @@ def test_the_tables_name_tests_that_exist():
     functions = {tiers.split(test)[0] for test in tests}
     assert not {*tiers.CORE, *tiers.NEEDS_OTHER_VERSION} - functions
     assert not {"%s[%s]" % (function, case) for function, cases in tiers.CORE.items() for case in cases} - tests
-    beginnings = sum((*tiers.SUITES.values(), *tiers.BACKUPS_ON.values()), tiers.QUIET)
+    beginnings = sum(tiers.SUITES.values(), tiers.QUIET)
     assert not [beginning for beginning in beginnings if not any(tiers.begins(function, [beginning]) for function in functions)]
-
-
-def test_a_backup_test_of_one_server_is_in_that_servers_slice():
-    """Otherwise it is repeated on the other series of a server that it never starts, and on none of its own."""
-    for test in (test for test in every_test() if tiers.slice_of(test).startswith("backup-")):
-        file, _, name = tiers.split(test)[0].partition("::")
-        body = re.search(r"(?ms)^def %s\(.*?(?=^\S|\Z)" % name, (ROOT / file).read_text())
-        started = re.findall(r'(?:make_cluster, |kind=)"(%s)"' % "|".join(tiers.SERVERS), body[0] if body else "")
-        assert not started or tiers.slice_of(test).removeprefix("backup-") in started, test + ": add it to BACKUPS_ON in tests/tiers.py"
 
 
 def test_only_scenarios_can_be_in_no_suite():

@@ -176,16 +176,6 @@ GALERA_SLICES = {
     "galera-faults": ("cluster/galera/test_bootstrap.py", "cluster/galera/test_one_node.py", "cluster/galera/test_transfers.py"),
 }
 
-# The server of the backup tests whose names do not tell it, unless it is PostgreSQL. It decides which other series they are run on.
-BACKUPS_ON = {
-    "mariadb": tuple("cluster/backup/test_" + name for name in (
-        "restorable.py seed.py signatures.py visibility.py clones.py::test_a_clone_that_could clones.py::test_a_twin "
-        "replay.py::test_an_import_that_a_copy repository.py::test_verify_finds repository.py::test_what_the_list table.py::test_a_dropped_table "
-        "table.py::test_a_key_whose undo.py::test_a_replica_that_cannot undo.py::test_a_restore_that_fails undo.py::test_crashed_data "
-        "undo.py::test_nothing_is_replaced mysql_copy.py::test_an_interrupted_copy").split()),
-    "mysql": ("cluster/backup/test_replay.py::test_a_copy_that_holds_more", "cluster/backup/test_undo.py::test_kept_data_is_not_used_up"),
-}
-
 # The cluster tests that name no server. The first beginning that fits counts.
 OTHER_SLICES = {
     "jobs": ("cluster/jobs/",),
@@ -287,7 +277,7 @@ def slice_of(test):
         if "galera" in case.split("-"):
             return "galera-backups"
         # A file that is named after MySQL has MariaDB's cases too.
-        return "backup-" + (server_of(test.partition("::")[2]) or first_listing(test, BACKUPS_ON) or server_of(test) or "postgresql")
+        return "backup-" + (server_of(test.partition("::")[2]) or server_of(test) or "postgresql")
     if test.startswith(("tests/cluster/test_sites.py", "tests/cluster/test_sites_distant.py")):
         return "sites-" + server_of(test)
     named = re.search("|".join(CASES), case)

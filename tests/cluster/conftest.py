@@ -33,6 +33,9 @@ def make_cluster(request, run):
 
     def make(cluster_class=clusters.Cluster, **options):
         made.append(cluster_class(run, **options))
+        # In another slice it would be repeated on the other series of a server that it never starts, and on none of its own.
+        name = tiers.slice_of(tiers.id_of(request.node))
+        assert not name.startswith("backup-") or name == "backup-" + made[0].kind, "give the test the parameter `kind`: it is in " + name
         return made[-1]
 
     yield make

@@ -92,9 +92,10 @@ def test_a_clone_stores_nothing(make_cluster, run, kind, since):
         production.mhactl("backup", "prune")
 
 
-def test_a_clone_that_could_not_know_is_locked_out(make_cluster, run):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_clone_that_could_not_know_is_locked_out(make_cluster, run, kind):
     """Production has written nothing since, so the clone looks like its successor."""
-    with cloned(make_cluster, run, "mariadb") as (production, clone):
+    with cloned(make_cluster, run, kind) as (production, clone):
         production.node.host.stop(SERVICE)
         clone.node.start()
         clone.start(clone.node)
@@ -128,9 +129,10 @@ def test_the_original_takes_the_repository_back(make_cluster, run):
         production.check_latest()
 
 
-def test_a_twin_in_the_same_epoch_stops_the_archive(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_twin_in_the_same_epoch_stops_the_archive(make_cluster, kind):
     """As after cloning a running machine with its memory: nothing tells which one is the original."""
-    site = Site(make_cluster, "mariadb")
+    site = Site(make_cluster, kind)
     site.cluster.begin(writer=False)
     site.begin()
     site.write("ours")

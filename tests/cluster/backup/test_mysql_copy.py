@@ -103,11 +103,12 @@ def test_killed_producer_and_failover(make_cluster, kind):
 
 
 @pytest.mark.separate_users
-def test_an_interrupted_copy_and_one_that_cannot_be_buffered(make_cluster, run):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_an_interrupted_copy_and_one_that_cannot_be_buffered(make_cluster, run, kind):
     faults.own_mounts()
     disk = faults.Disk(run, "small", 400)
     os.chown(disk.folders[0], run.users.agent, run.users.agent)
-    cluster, backups, primary, replica = begin(make_cluster, "mariadb")
+    cluster, backups, primary, replica = begin(make_cluster, kind)
     copies = backups.copies()
     with hanging_copy(backups, replica) as process:
         process.send_signal(signal.SIGINT)

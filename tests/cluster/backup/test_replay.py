@@ -292,8 +292,9 @@ def test_a_failed_replay_names_the_last_target_and_can_skip(make_cluster, kind):
 
 
 @full
-def test_a_copy_that_holds_more_than_its_manifest_says_is_refused(make_cluster):
-    site = Site(make_cluster, "mysql")
+@pytest.mark.parametrize("kind", ["mysql"])
+def test_a_copy_that_holds_more_than_its_manifest_says_is_refused(make_cluster, kind):
+    site = Site(make_cluster, kind)
     site.begin()
     first, = site.copies()
     site.sql("DROP TABLE shop.item")
@@ -378,13 +379,14 @@ def test_what_mariadb_backup_leaves_out_is_named(make_cluster):
 
 
 @full
-def test_an_import_that_a_copy_lacks_is_named(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_an_import_that_a_copy_lacks_is_named(make_cluster, kind):
     """The copy's account may not ask for a checkpoint."""
     def prepare(cluster):
         node = cluster.data[0]
         settings.socket_unit(node, "copy", ["/bin/sh", node.host.program("mysql-donate"), "--user=copier", "--socket=" + node.server.socket])
 
-    site = Site(make_cluster, "mariadb", prepare=prepare)
+    site = Site(make_cluster, kind, prepare=prepare)
     site.sql("CREATE USER copier@localhost", "GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR ON *.* TO copier@localhost")
     import_tablespace(site, "item", "imported")
     site.begin()

@@ -68,8 +68,9 @@ def check_latest(backups):
         assert server.query(ticks) == backups.cluster.wait_primary().server.query(ticks)
 
 
-def test_verify_finds_damage_and_records_it(make_cluster):
-    cluster = make_cluster(kind="mariadb")
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_verify_finds_damage_and_records_it(make_cluster, kind):
+    cluster = make_cluster(kind=kind)
     backups = Backups(cluster, verify_days=0)
     begin(cluster)
     backups.begin()
@@ -393,9 +394,10 @@ def test_a_restore_goes_on_where_a_connection_breaks(make_cluster):
     assert s3.host.log("cutter").count("cut\n") >= 2
 
 
-def test_what_the_list_offers_just_after_the_first_copy(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_what_the_list_offers_just_after_the_first_copy(make_cluster, kind):
     """The log has not gone past the copy's end, so no time can be reached yet."""
-    cluster = make_cluster(kind="mariadb", clocks=True)
+    cluster = make_cluster(kind=kind, clocks=True)
     backups = Backups(cluster, verify_days=0, interval_s=300)
     cluster.other(begin(cluster)).clock.jump(30)  # otherwise the log may reach the next whole second
     backups.begin()

@@ -49,8 +49,9 @@ def test_a_verification_restores_by_default(make_cluster, kind):
     assert not any(work_folder(node).exists() for node in cluster.data)
 
 
-def test_the_promise_breaks_and_heals(make_cluster):
-    cluster = cluster_with_gates(make_cluster, profile="wan", database_extra=PATIENT)
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_the_promise_breaks_and_heals(make_cluster, kind):
+    cluster = cluster_with_gates(make_cluster, kind=kind, profile="wan", database_extra=PATIENT)
     backups = Backups(cluster)
     primary = cluster.begin(pace_ms=100)
     replica = cluster.other(primary)
@@ -101,9 +102,10 @@ def test_the_promise_breaks_and_heals(make_cluster):
     expect_whole()
 
 
-def test_a_restore_over_three_nodes_raises_no_alarm(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_restore_over_three_nodes_raises_no_alarm(make_cluster, kind):
     """Both replicas need the same donor. Without its upgrade_info, Debian would upgrade a server's tables meanwhile."""
-    cluster = make_cluster(kind="mariadb", profile="wan", database_extra=PATIENT, data=("db1", "db2", "db3"), arbiter=None)
+    cluster = make_cluster(kind=kind, profile="wan", database_extra=PATIENT, data=("db1", "db2", "db3"), arbiter=None)
     backups = Backups(cluster)
     primary = cluster.begin(writer=False)
     backups.begin()
@@ -128,8 +130,9 @@ def test_a_restore_over_three_nodes_raises_no_alarm(make_cluster):
     assert [info.read_text() for info in infos] == [version] * 3
 
 
-def test_a_rebuild_that_could_not_be_checked_shows(make_cluster):
-    cluster = make_cluster(kind="mariadb", profile="wan", database_extra=PATIENT)
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_rebuild_that_could_not_be_checked_shows(make_cluster, kind):
+    cluster = make_cluster(kind=kind, profile="wan", database_extra=PATIENT)
     primary = cluster.begin(writer=False)
     replica = cluster.other(primary)
 
@@ -150,11 +153,12 @@ def test_a_rebuild_that_could_not_be_checked_shows(make_cluster):
     wait_for("all is well", lambda: redundant().returncode == 0, 60, 1)
 
 
-def test_it_only_reads_where_a_restore_would_do_harm(run, make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_it_only_reads_where_a_restore_would_do_harm(run, make_cluster, kind):
     faults.own_mounts()
     disk = faults.Disk(run, "state", 1024)
     os.chown(disk.folders[0], run.users.agent, run.users.agent)
-    site = Site(make_cluster, "mariadb", keys={"state_dir": disk.folders[0]})
+    site = Site(make_cluster, kind, keys={"state_dir": disk.folders[0]})
     site.begin()
     node, = site.cluster.data
     folder = pathlib.Path(disk.folders[0], "verify/mha4rdb-verify")
@@ -200,9 +204,10 @@ def test_it_only_reads_where_a_restore_would_do_harm(run, make_cluster):
     site.wait("what a killed one has left is removed", lambda: not folder.exists())
 
 
-def test_it_never_reaches_other_servers(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_it_never_reaches_other_servers(make_cluster, kind):
     """The bed has no FEDERATED engine, so the server's program dials the live server as it starts."""
-    site = Site(make_cluster, "mariadb")
+    site = Site(make_cluster, kind)
     node, = site.cluster.data
     programs = pathlib.Path(node.host.directory("programs", site.run.users.agent))
     (programs / "mariadbd").write_text('#!/bin/bash\n(exec 3<>/dev/tcp/127.0.0.1/3306 && echo connected) >>%s/dialled 2>&1\nexec %s "$@"\n'

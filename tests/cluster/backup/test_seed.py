@@ -85,9 +85,10 @@ def test_a_former_primary_with_errant_transactions(make_cluster, kind):
     assert not cluster.harm()
 
 
-def test_the_primary_has_a_gtid_that_no_log_of_its_has(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_the_primary_has_a_gtid_that_no_log_of_its_has(make_cluster, kind):
     """After a promotion by hand. Once it has been a replica again, only its own agent knows of that one."""
-    cluster = make_cluster(kind="mariadb", rejoin="auto")
+    cluster = make_cluster(kind=kind, rejoin="auto")
     first, second = cluster.data
     first.server.start_open()
     first.server.query("SET GLOBAL gtid_slave_pos = '0-77-10'")
@@ -184,9 +185,10 @@ def rebuild_while_behind(backups, primary, node, datadir):
     return process.returncode, said
 
 
-def test_old_logs_that_end_before_the_backup_are_not_continued(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_old_logs_that_end_before_the_backup_are_not_continued(make_cluster, kind):
     """MariaDB's replicas would skip the hole."""
-    cluster, backups, primary, node = begin(make_cluster, "mariadb")
+    cluster, backups, primary, node = begin(make_cluster, kind)
     cluster.wait_in_sync()
     node.server.query(*["FLUSH LOCAL BINARY LOGS"] * 5)  # a new log does not get that far
     old = node.server.binlogs()[-1]
@@ -197,9 +199,10 @@ def test_old_logs_that_end_before_the_backup_are_not_continued(make_cluster):
     assert node.server.has_table("later") and not cluster.harm()
 
 
-def test_old_data_does_not_get_the_backups_position(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_old_data_does_not_get_the_backups_position(make_cluster, kind):
     """--datadir names a directory that the server no longer uses, so it comes back with what it had."""
-    cluster, backups, primary, node = begin(make_cluster, "mariadb")
+    cluster, backups, primary, node = begin(make_cluster, kind)
     cluster.wait_in_sync()
     unused = node.server.datadir + ".before"
     for folder in (unused, unused + "/mysql"):
@@ -213,8 +216,9 @@ def test_old_data_does_not_get_the_backups_position(make_cluster):
 
 
 @pytest.mark.separate_users
-def test_old_logs_are_not_believed_after_a_restore_over_the_cluster(make_cluster):
-    cluster, backups, primary, node = begin(make_cluster, "mariadb")
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_old_logs_are_not_believed_after_a_restore_over_the_cluster(make_cluster, kind):
+    cluster, backups, primary, node = begin(make_cluster, kind)
     cluster.stop_writer()
     primary.server.query("CREATE TABLE shop.earlier (i INT)", timeout_s=60)
     target = backups.moment()
@@ -232,9 +236,10 @@ def test_old_logs_are_not_believed_after_a_restore_over_the_cluster(make_cluster
     assert [primary.server.has_table(name) for name in ("earlier", "later", "last")] == [True, False, True]
 
 
-def test_a_server_that_cannot_tell_the_name_of_its_log(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_server_that_cannot_tell_the_name_of_its_log(make_cluster, kind):
     """It does not find the restored GTID state, and gtid_slave_pos has only the last primary's part of that."""
-    cluster = make_cluster(kind="mariadb", rejoin="manual")
+    cluster = make_cluster(kind=kind, rejoin="manual")
     backups = Backups(cluster)
     node = cluster.begin(pace_ms=50)
     primary = cluster.other(node)

@@ -45,8 +45,9 @@ def strip(path):
 
 
 @pytest.mark.parametrize("full_days", [0, None])
-def test_nothing_forged_is_restored(make_cluster, full_days):
-    backups, primary = begin(make_cluster, "mariadb", full_days, data=("db1",), arbiter=None)
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_nothing_forged_is_restored(make_cluster, full_days, kind):
+    backups, primary = begin(make_cluster, kind, full_days, data=("db1",), arbiter=None)
     primary.server.query("INSERT INTO shop.item VALUES ('kept')")
     backups.wait_archived()
     primary.host.stop(SERVICE)

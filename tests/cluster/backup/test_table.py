@@ -276,13 +276,14 @@ def test_the_servers_rules_and_accounts_have_changed_since(make_cluster, kind):
     story.everywhere([(1,), (2,)], "SELECT i FROM listed ORDER BY i")
 
 
-def test_a_key_whose_parent_is_gone(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_key_whose_parent_is_gone(make_cluster, kind):
     def fill(story):
         story.sql("CREATE DATABASE d", database=None)
         story.sql("CREATE TABLE maker (id INT PRIMARY KEY)", "INSERT INTO maker VALUES (1)",
                   "CREATE TABLE item (maker INT, CONSTRAINT made FOREIGN KEY (maker) REFERENCES maker (id))", "INSERT INTO item VALUES (1)")
 
-    story = Story(make_cluster, "mariadb", fill)
+    story = Story(make_cluster, kind, fill)
     story.mark_target()
     story.sql("ALTER TABLE item DROP FOREIGN KEY made", "DROP TABLE maker", "UPDATE item SET maker = 2")
     assert "made cannot be restored, so nothing is replaced" in story.restore("--table", "d.item", "--replace", "--yes", status=1)
@@ -453,9 +454,10 @@ def dropped_table(make_cluster, kind, megabytes):
 
 
 @pytest.mark.quick
-def test_a_dropped_table_comes_back(make_cluster, monkeypatch):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_dropped_table_comes_back(make_cluster, monkeypatch, kind):
     """The servers have no TLS, which MariaDB's programs demand by default from 11.4 on."""
-    story = dropped_table(functools.partial(make_cluster, server_extra="skip_ssl\n"), "mariadb", 5)
+    story = dropped_table(functools.partial(make_cluster, server_extra="skip_ssl\n"), kind, 5)
     story.wait_archived()
     target = story.mhactl("backup", "find", "--since", "1h", "--table", "d.big").stdout.split("before:")[-1].split()[0]
     monkeypatch.setenv("TMPDIR", story.work)

@@ -132,9 +132,10 @@ def test_an_undo_is_killed_when_the_server_has_the_only_copy(make_cluster, kind)
 
 
 @pytest.mark.full
-def test_kept_data_is_not_used_up_beside_a_primary_that_lacks_its_writes(make_cluster):
+@pytest.mark.parametrize("kind", ["mysql"])
+def test_kept_data_is_not_used_up_beside_a_primary_that_lacks_its_writes(make_cluster, kind):
     """A MySQL server must start to be rebuilt, and after half a restore it has only the kept data to start on."""
-    story = Story(make_cluster, "mysql")
+    story = Story(make_cluster, kind)
     cluster, node, other = story.cluster, story.cluster.primary(), story.replica()
     other.power_off()
     story.writes_go_on()
@@ -160,8 +161,9 @@ def test_kept_data_is_not_used_up_beside_a_primary_that_lacks_its_writes(make_cl
 
 
 @pytest.mark.full
-def test_a_replica_that_cannot_take_over_is_not_restored(make_cluster):
-    story = Story(make_cluster, "mariadb")
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_replica_that_cannot_take_over_is_not_restored(make_cluster, kind):
+    story = Story(make_cluster, kind)
     node = story.replica()
     with story.cluster.primary().server.connect() as another_backup:
         another_backup.query("BACKUP STAGE START")
@@ -172,8 +174,9 @@ def test_a_replica_that_cannot_take_over_is_not_restored(make_cluster):
 
 
 @pytest.mark.full
-def test_a_restore_that_fails_on_a_single_node_names_the_way_back(make_cluster):
-    story = Story(make_cluster, "mariadb", **ALONE)
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_restore_that_fails_on_a_single_node_names_the_way_back(make_cluster, kind):
+    story = Story(make_cluster, kind, **ALONE)
     node, usual = story.cluster.primary(), story.with_names
     tools = node.host.directory("tools", story.run.users.database)
     node.host.file("tools/mv", '#!/bin/sh\ncase "$*" in *.mha4rdb-new/shop\\ *) exit 1 ;; esac\nexec /bin/mv "$@"\n', mode=0o755)
@@ -188,9 +191,10 @@ def test_a_restore_that_fails_on_a_single_node_names_the_way_back(make_cluster):
 
 
 @pytest.mark.full
-def test_crashed_data_with_a_table_outside_is_not_recovered_beside_the_server(make_cluster):
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_crashed_data_with_a_table_outside_is_not_recovered_beside_the_server(make_cluster, kind):
     """Its redo log would be applied to the restored table."""
-    story = Backups(make_cluster(kind="mariadb", **PATIENT, **ALONE), verify_days=0)
+    story = Backups(make_cluster(kind=kind, **PATIENT, **ALONE), verify_days=0)
     node = story.cluster.begin(writer=False)
     place = node.host.directory("elsewhere", story.run.users.database, 0o700)
     node.server.query("CREATE TABLE shop.far (i INT) DATA DIRECTORY = '%s'" % place, timeout_s=60)
@@ -211,8 +215,9 @@ def test_crashed_data_with_a_table_outside_is_not_recovered_beside_the_server(ma
 
 
 @pytest.mark.full
-def test_nothing_is_replaced_if_no_server_starts_on_the_kept_data(make_cluster):
-    story = Story(make_cluster, "mariadb", **ALONE)
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_nothing_is_replaced_if_no_server_starts_on_the_kept_data(make_cluster, kind):
+    story = Story(make_cluster, kind, **ALONE)
     node = story.cluster.primary()
     node.host.directory("tools", story.run.users.database)
     fussy = node.host.file("tools/mariadbd", '#!/bin/sh\ncase "$*" in *.mha4rdb-kept*) exit 1 ;; esac\nexec %s "$@"\n'

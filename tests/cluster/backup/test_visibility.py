@@ -69,8 +69,9 @@ def cure(backups, *findings):
     backups.wait_archived()
 
 
-def test_hosts_that_make_no_backups(make_cluster):
-    cluster, backups, primary, replica = begin(make_cluster)
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_hosts_that_make_no_backups(make_cluster, kind):
+    cluster, backups, primary, replica = begin(make_cluster, kind=kind)
     assert "backup status" not in primary.host.log("agent")
 
     replica.host.signal(SERVICE, signal.SIGSTOP)
@@ -102,8 +103,9 @@ def test_hosts_that_make_no_backups(make_cluster):
 
 
 @pytest.mark.skipif(single_user(), reason="permissions do not bind root")
-def test_a_failing_repository(make_cluster):
-    cluster, backups, primary, replica = begin(make_cluster)
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_a_failing_repository(make_cluster, kind):
+    cluster, backups, primary, replica = begin(make_cluster, kind=kind)
     prometheus = Prometheus(cluster, hurried=True)
     prometheus.wait_scraping()
     panels = {panel["title"]: panel["targets"][0]["expr"].replace("$scope", "shop")
@@ -155,8 +157,9 @@ def test_a_failover_raises_no_alarm(make_cluster, kind):
     backups.wait("the new primary archives", archived_quietly, 90)
 
 
-def test_the_page_shows_backups(make_cluster, browser):  # noqa: F811
-    cluster, backups, primary, replica = begin(make_cluster)
+@pytest.mark.parametrize("kind", ["mariadb"])
+def test_the_page_shows_backups(make_cluster, browser, kind):  # noqa: F811
+    cluster, backups, primary, replica = begin(make_cluster, kind=kind)
     screen = browser(cluster.client)
     screen.open("http://%s:%d/ui" % (primary.host.address, PORT))
     backups.wait("the ages are shown", lambda: "s ago, full copy" in screen.text("#backup-ages"))
