@@ -117,12 +117,14 @@ enum error_code mariadb_mask_password(struct session *session, const char *passw
 enum error_code mariadb_resend_ack(struct adapter *adapter, struct error *err);
 
 /* mariadb_rule.c */
-/* No replica can connect: a dump thread that was killed does not end. Setting the rule 0, though it is in
- * force, ends that. */
+/* No replica can connect, and maybe no client: a dump thread that was killed does not end. Setting the rule 0,
+ * though it is in force, ends that. */
 enum error_code mariadb_senders_stuck(struct session *session, bool *out, struct error *err);
 /* For the probe, while semi-sync reads as off: if the statement that switches it off hangs, whoever sent it, the
  * dump threads are ended, which lets it finish. No commit waits then, and the replicas connect again. */
 enum error_code mariadb_wake_ack_receiver(struct session *session, struct error *err);
+/* For the probe: ends the old dump thread of a replica that has connected again, if that cannot end by itself. */
+enum error_code mariadb_end_replaced_senders(struct session *session, struct error *err);
 enum error_code mariadb_rule(struct session *session, unsigned acks, struct error *err);
 /* For an acknowledgement, or it cannot be seen. */
 bool mariadb_commits_wait(struct session *session);

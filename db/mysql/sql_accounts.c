@@ -369,6 +369,7 @@ static enum error_code set_locked(struct adapter *adapter, struct session *sessi
 
 /* What a pass over the account's sessions has left. */
 struct senders {
+    bool repeated;         /* passes follow until none is left */
     unsigned long horizon; /* logins that began after the lock are refused; 0: not known yet */
     unsigned left;
     unsigned finalizing; /* of them, killed and in the state that may last for good */
@@ -399,7 +400,11 @@ static enum error_code end_senders_once(struct session *session, const char *use
         senders->left++;
         if (!known && spare_logins)
             continue;
-        if (row[2] && strcmp(row[2], "Killed") == 0) {
+        /* MariaDB's two: a KILL would wait for the lock of a busy one (STATEMENT_SENDERS_STUCK), and one
+         * that still writes has only been marked (STATEMENT_SENDERS_REPLACED). */
+        if (senders->repeated && row[2] && strcmp(row[2], "Busy") == 0)
+            continue;
+        if (row[2] && strcmp(row[2], "Killed") == 0 && !(row[3] && strcmp(row[3], "Writing to net") == 0)) {
             senders->finalizing += row[3] && strcmp(row[3], "Waiting to finalize termination") == 0;
             continue;
         }
@@ -417,7 +422,7 @@ static enum error_code end_senders_once(struct session *session, const char *use
 static enum error_code end_senders(struct session *session, struct adapter_call *call, const char *user,
                                    struct error *err)
 {
-    struct senders senders = {0};
+    struct senders senders = {.repeated = true};
     uint64_t begun_us = clock_now_us(), now_us = begun_us, finalizing_us = 0, pause_us = 500;
 
     for (;;) {

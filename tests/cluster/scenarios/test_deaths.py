@@ -1,7 +1,9 @@
 """Databases, hosts and members that die, one after the other or together, and what comes back."""
 
 import contextlib
+import subprocess
 import threading
+import time
 
 import pytest
 
@@ -119,6 +121,36 @@ def test_13_replica_dies(cluster):
     replica.power_on()
     rejoin(cluster, replica)
     assert cluster.judge() == []
+
+
+@scenario(13, "a replica returns before the primary has seen its connection end", quick=("mariadb-2",))
+def test_13_replica_returns_beside_its_old_connection(cluster):
+    """The primary learns of that end at its next retransmission, which can be two minutes away. Until then MariaDB lets nobody log in,
+    and sends the replica nothing."""
+    primary = cluster.begin(writer=False)
+    replica = cluster.other(primary)
+    primary.server.query("CREATE TABLE shop.filler (k INT PRIMARY KEY, v TEXT)")
+    for backlog in (0, 200):  # rows; with them the old sender is stuck in a write
+        to_primary = "%s:%d" % (primary.host.address, cluster.port)
+        listed = subprocess.check_output(replica.host.enter("ss", "-Htn", "state", "established", "dst", to_primary), text=True)
+        assert listed
+        replica.power_off()
+        for line in listed.splitlines():
+            cluster.switch.block_port(int(line.split()[2].rpartition(":")[2]), [primary], [replica])
+        wait_for("the sync set shows it", lambda: not in_sync(cluster, replica), 20)
+        primary.server.query("SELECT 1", *("INSERT INTO shop.filler VALUES (%d, REPEAT('x', 50000))" % k for k in range(backlog)))
+        replica.power_on()
+
+        def logs_in():
+            primary.server.connect_app(timeout_s=2).close()
+            return replica.server.answers() and replica.server.replicating_from(primary.server)
+
+        wait_for("it has connected", logs_in, 60)
+        for _ in range(30):  # it counts as connected before it asks for the log
+            logs_in()
+            time.sleep(0.1)
+        cluster.wait_in_sync(15)
+    assert cluster.primary() is primary and cluster.judge() == []
 
 
 @scenario(13, "an acknowledging replica dies while somebody changes accounts")
