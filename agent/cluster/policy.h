@@ -221,6 +221,7 @@ struct policy_galera {
     uint64_t rebuild_id;               /* the exclusion for which it was last started without its position */
     uint64_t evicted_seqno;            /* the view that `evicted` refers to */
     unsigned evicted;                  /* bit mask of the members that it was told to evict */
+    uint64_t shared_stall_us;          /* the last time that it was spared since another one stalled too */
     uint64_t taken_out_us;             /* the last time that it was stopped for holding up the others */
     uint64_t back_us;                  /* in the component again since then */
     unsigned taken_out;                /* so many times, with no long calm in between */

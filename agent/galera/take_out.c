@@ -7,6 +7,9 @@
 /* Writes are to go on within 10 s. An eviction takes up to 2 s, and Galera's own 6.5 s: where that has to do, the
  * node goes as soon as it is known to hold the others up. */
 #define HOLDING_IF_EVICTED_MS 5000u
+/* A stall of several nodes, as on shared storage, ends on each at about the same time, but their probes do not
+ * see that in the same moment. */
+#define SHARED_STALL_US 2000000u
 /* A node that has been back for so long has its record cleared. */
 #define CALM_US 600000000u
 
@@ -114,7 +117,7 @@ static bool goes_on_voting(const struct policy_input *input, const Mha__GaleraMe
             galera_state(input, node)->local_state == WSREP_DONOR);
 }
 
-bool galera_is_in_the_way(const struct policy_input *input)
+static bool holds_up_a_majority(const struct policy_input *input)
 {
     const Mha__GaleraView *view = galera_holds_up(input, input->self) ? present_view(input) : NULL;
     bool evicted = true;
@@ -128,6 +131,21 @@ bool galera_is_in_the_way(const struct policy_input *input)
         evicted = evicted && (node == input->self || takes_part_in_eviction(input, node, view));
     }
     return 2 * left > view->n_members && (!evicted || input->db->galera->holding_ms >= HOLDING_IF_EVICTED_MS);
+}
+
+void galera_track_shared_stall(struct policy_galera *since, const struct policy_input *input)
+{
+    if (!galera_holds_up(input, input->self) || holds_up_a_majority(input))
+        return;
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (!input->nodes[i].self && galera_holds_up(input, &input->nodes[i]))
+            since->shared_stall_us = input->now_us;
+}
+
+bool galera_is_in_the_way(const struct policy_galera *since, const struct policy_input *input)
+{
+    return holds_up_a_majority(input) &&
+           (!since->shared_stall_us || input->now_us - since->shared_stall_us >= SHARED_STALL_US);
 }
 
 /* ---- coming back ---- */

@@ -53,6 +53,22 @@ static void test_in_the_way_beside_a_joiner(void)
     CU_ASSERT(kills(B));
 }
 
+/* Its own last probe may be from before the end of the stall, and the other's report from after it. */
+static void test_a_shared_stall_ends(void)
+{
+    a_serves("abc");
+    holds_up(B, 13000);
+    holds_up(C, 13000);
+    CU_ASSERT_FALSE(kills(B));
+    is_synced(C, "abc");
+    servers[C].seqno = servers[A].seqno;
+    servers[C].receive_queue = servers[C].holding_ms = 0;
+    later(1999999);
+    CU_ASSERT_FALSE(kills(B));
+    later(1);
+    CU_ASSERT(kills(B));
+}
+
 static void test_only_complete_copy(void)
 {
     a_serves("ab");
@@ -231,6 +247,7 @@ int main(void)
     static const struct policy_test tests[] = {
         {"a node that applies nothing goes if a majority is through", test_in_the_way},
         {"a joiner does not count until it is synced", test_in_the_way_beside_a_joiner},
+        {"nobody goes just as a shared stall ends", test_a_shared_stall_ends},
         {"the only complete copy is never taken out", test_only_complete_copy},
         {"a writer that applies nothing gives up", test_writer_in_the_way},
         {"a node that is taken out again stays out for longer", test_pauses_grow},
