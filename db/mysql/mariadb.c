@@ -255,7 +255,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     if (code == ERR_OK && !probed->read_only && probed->acks == 0)
         code = mariadb_senders_stuck(session, &probed->replicas_locked_out, err);
     if (code == ERR_OK && !probed->read_only && probed->acks == 0)
-        code = mariadb_end_replaced_senders(session, err);
+        code = mariadb_end_replaced_senders(adapter, session, err);
     if (code == ERR_OK && !probe.master_enabled)
         code = mariadb_wake_ack_receiver(session, err);
     /* the last of the round: its SET STATEMENT holds for all that stands behind it in the same text */

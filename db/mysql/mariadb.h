@@ -124,7 +124,8 @@ enum error_code mariadb_senders_stuck(struct session *session, bool *out, struct
  * dump threads are ended, which lets it finish. No commit waits then, and the replicas connect again. */
 enum error_code mariadb_wake_ack_receiver(struct session *session, struct error *err);
 /* For the probe: ends the old dump thread of a replica that has connected again, if that cannot end by itself. */
-enum error_code mariadb_end_replaced_senders(struct session *session, struct error *err);
+enum error_code mariadb_end_replaced_senders(const struct adapter *adapter, struct session *session,
+                                             struct error *err);
 enum error_code mariadb_rule(struct session *session, unsigned acks, struct error *err);
 /* For an acknowledgement, or it cannot be seen. */
 bool mariadb_commits_wait(struct session *session);

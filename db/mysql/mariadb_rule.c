@@ -140,14 +140,14 @@ enum error_code mariadb_senders_stuck(struct session *session, bool *out, struct
     return code;
 }
 
-static enum error_code end_dump_threads(struct session *session, enum statement which, const char *why,
-                                        struct error *err)
+static enum error_code end_dump_threads(struct session *session, enum statement which,
+                                        const char *const *arguments, const char *why, struct error *err)
 {
     MYSQL_RES *senders;
     MYSQL_ROW row;
     enum error_code code = ERR_OK;
 
-    TRY(session_ask(session, which, NO_ARGUMENTS, &senders, err));
+    TRY(session_ask(session, which, arguments, &senders, err));
     while (code == ERR_OK && senders && (row = mysql_fetch_row(senders))) {
         code = session_run(session, STATEMENT_KILL, ARGUMENTS(row[0]), err);
         if (code == ERR_OK)
@@ -161,13 +161,17 @@ static enum error_code end_dump_threads(struct session *session, enum statement 
 
 enum error_code mariadb_wake_ack_receiver(struct session *session, struct error *err)
 {
-    return end_dump_threads(session, STATEMENT_SENDERS_IN_THE_WAY,
+    return end_dump_threads(session, STATEMENT_SENDERS_IN_THE_WAY, NO_ARGUMENTS,
                             "switching semi-sync off hangs in the server", err);
 }
 
-enum error_code mariadb_end_replaced_senders(struct session *session, struct error *err)
+enum error_code mariadb_end_replaced_senders(const struct adapter *adapter, struct session *session,
+                                             struct error *err)
 {
-    return end_dump_threads(session, STATEMENT_SENDERS_REPLACED,
+    char prefix[DB_TEXT_BYTES];
+
+    db_replication_prefix(adapter->settings, prefix, sizeof prefix);
+    return end_dump_threads(session, STATEMENT_SENDERS_REPLACED, ARGUMENTS(prefix),
                             "a replica's new connection waits for its old one", err);
 }
 

@@ -182,11 +182,11 @@ const struct dialect_row mariadb_statements[] = {
        (error 1236) ends like that instead, unless the replica's side of semi-sync is off.
        Or it is the new dump thread that waits there, while it ends the old one of a replica whose connection
        broke unnoticed. It then holds the old one's lock, which shows as 'Busy', and the list of sessions, so
-       that nobody can log in. */
+       that nobody can log in. A withdrawal may have killed it since, which does not end that wait. */
     {STATEMENT_SENDERS_STUCK, ANY,
      "SELECT MAX(COMMAND = 'Killed' AND TIME_MS > 2000 AND STATE <=> 'Waiting to finalize termination') OR "
-     "MAX(COMMAND = 'Busy') AND MAX(COMMAND = 'Binlog Dump' AND TIME_MS > 100 AND STATE <=> 'starting') "
-     "FROM information_schema.PROCESSLIST"},
+     "MAX(COMMAND = 'Busy') AND MAX(COMMAND IN ('Binlog Dump', 'Killed') AND INFO IS NULL AND TIME_MS > 100 "
+     "AND STATE <=> 'starting') FROM information_schema.PROCESSLIST"},
     /* Of a STATEMENT_SEMI_SYNC_OFF that hangs. Only those that were there before it: so none is named again
        when it has come back, whatever the statement waits for. */
     {STATEMENT_SENDERS_IN_THE_WAY, ANY,
@@ -194,10 +194,10 @@ const struct dialect_row mariadb_statements[] = {
      "(SELECT MAX(TIME_MS) FROM information_schema.PROCESSLIST WHERE TIME_MS > 500 AND "
      "INFO LIKE 'SET GLOBAL rpl_semi_sync_master_enabled%')"},
     /* A new dump thread only marks the old one as killed, and waits for its end. One that writes to a dead
-       connection does not look at that mark until net_write_timeout. A client's session has a statement here. */
+       connection does not look at that mark until net_write_timeout. */
     {STATEMENT_SENDERS_REPLACED, ANY,
      "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Killed' AND STATE = 'Writing to net' "
-     "AND INFO IS NULL AND TIME_MS > 500"},
+     "AND TIME_MS > 500 AND LEFT(USER, CHAR_LENGTH(?1)) = ?1"},
     {STATEMENT_RULE_TIMEOUT, ANY, "SET GLOBAL rpl_semi_sync_master_timeout = $1"},
     {STATEMENT_RULE_WAIT_NO_REPLICA, ANY, "SET GLOBAL rpl_semi_sync_master_wait_no_slave = $1"},
     {STATEMENT_RULE_WAIT_POINT, ANY, "SET GLOBAL rpl_semi_sync_master_wait_point = 'AFTER_SYNC'"},

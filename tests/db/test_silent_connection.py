@@ -51,7 +51,7 @@ def test_logins_and_the_replica_go_on_once_the_rule_is_set_again(held_up):
     assert not first.fresh()["replicas_locked_out"]
 
 
-@pytest.mark.parametrize("held_up", [1], indirect=True)
+@pytest.mark.parametrize("held_up", [0, 1], indirect=True)
 def test_a_withdrawal_meanwhile_does_not_cost_the_worker_its_session(held_up):
     """It could not log in again to lower the rule."""
     first, _second, _third = held_up
