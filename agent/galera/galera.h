@@ -151,10 +151,11 @@ void galera_bootstrap(const struct policy_input *input, struct policy_output *ou
 /* On every node, after all else that may need its server. */
 void galera_evict_dead(struct policy_galera *since, const struct policy_input *input,
                        struct policy_output *output);
+/* The own server holds up the others, which have all the data and a majority without it. */
+bool galera_is_in_the_way(const struct policy_input *input);
 void galera_track_shared_stall(struct policy_galera *since, const struct policy_input *input);
-/* The own server holds up the others, which have all the data and a majority without it, and have not just come
- * out of the same stall. */
-bool galera_is_in_the_way(const struct policy_galera *since, const struct policy_input *input);
+/* It is in the way, and that majority has not just come out of the same stall. */
+bool galera_must_make_way(const struct policy_galera *since, const struct policy_input *input);
 /* It is being stopped for holding them up; `reason` is static text. */
 void galera_note_taken_out(struct policy_galera *since, const struct policy_input *input, const char *reason);
 void galera_track_return(struct policy_galera *since, const struct policy_input *input);

@@ -419,7 +419,7 @@ static const char *reason_to_take_out(const struct policy_galera *since, const s
         return NULL;
     if (galera_hang_is_due(since, input))
         return "it hangs";
-    if (galera_is_in_the_way(since, input))
+    if (galera_must_make_way(since, input))
         return GALERA_APPLIES_NOTHING;
     return has_lasted(input, since->stuck_us, STUCK_US) ? "it has joined, but applies nothing" : NULL;
 }
@@ -474,8 +474,8 @@ static void stop_if_due(struct policy_galera *since, const struct policy_input *
     policy_set_reason(output, "stopping its server: %s", reason);
     policy_db_op(input, output, DB_OP_GALERA);
     /* A shutdown would wait for its appliers. */
-    output->order.galera.action = galera_is_in_the_way(since, input) ? MHA__GALERA_ACTION__GALERA_KILL
-                                                                     : MHA__GALERA_ACTION__GALERA_STOP;
+    output->order.galera.action =
+        galera_is_in_the_way(input) ? MHA__GALERA_ACTION__GALERA_KILL : MHA__GALERA_ACTION__GALERA_STOP;
     if (holds_up && output->order.op == DB_OP_GALERA)
         galera_note_taken_out(since, input, holds_up);
 }

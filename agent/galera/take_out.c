@@ -117,34 +117,45 @@ static bool goes_on_voting(const struct policy_input *input, const Mha__GaleraMe
             galera_state(input, node)->local_state == WSREP_DONOR);
 }
 
-static bool holds_up_a_majority(const struct policy_input *input)
+/* *evicted: the others would evict this node once it is gone. */
+static bool holds_up_a_majority(const struct policy_input *input, bool *evicted)
 {
     const Mha__GaleraView *view = galera_holds_up(input, input->self) ? present_view(input) : NULL;
-    bool evicted = true;
     unsigned left = 0;
 
+    *evicted = true;
     if (!view)
         return false;
     for (size_t i = 0; i < view->n_members; i++) {
         const struct policy_node *node = node_of(input, view->members[i]);
         left += goes_on_voting(input, view->members[i]);
-        evicted = evicted && (node == input->self || takes_part_in_eviction(input, node, view));
+        *evicted = *evicted && (node == input->self || takes_part_in_eviction(input, node, view));
     }
-    return 2 * left > view->n_members && (!evicted || input->db->galera->holding_ms >= HOLDING_IF_EVICTED_MS);
+    return 2 * left > view->n_members;
+}
+
+bool galera_is_in_the_way(const struct policy_input *input)
+{
+    bool evicted;
+
+    return holds_up_a_majority(input, &evicted) &&
+           (!evicted || input->db->galera->holding_ms >= HOLDING_IF_EVICTED_MS);
 }
 
 void galera_track_shared_stall(struct policy_galera *since, const struct policy_input *input)
 {
-    if (!galera_holds_up(input, input->self) || holds_up_a_majority(input))
+    bool evicted;
+
+    if (!galera_holds_up(input, input->self) || holds_up_a_majority(input, &evicted))
         return;
     for (unsigned i = 0; i < input->node_count; i++)
         if (!input->nodes[i].self && galera_holds_up(input, &input->nodes[i]))
             since->shared_stall_us = input->now_us;
 }
 
-bool galera_is_in_the_way(const struct policy_galera *since, const struct policy_input *input)
+bool galera_must_make_way(const struct policy_galera *since, const struct policy_input *input)
 {
-    return holds_up_a_majority(input) &&
+    return galera_is_in_the_way(input) &&
            (!since->shared_stall_us || input->now_us - since->shared_stall_us >= SHARED_STALL_US);
 }
 

@@ -135,7 +135,7 @@ static const char *trouble_of(struct policy_tracker *tracker, const struct polic
                                                  : "its server has left Galera's Primary component";
     if (galera_hang_is_due(&tracker->galera, input))
         return "its database hangs";
-    if (other && galera_is_in_the_way(&tracker->galera, input))
+    if (other && galera_must_make_way(&tracker->galera, input))
         return "its server holds up the other nodes";
     if (input->raft->lease_ended && !(up && state->switchover.id && state->switchover.to != input->self->id))
         return "its lease was ended";
