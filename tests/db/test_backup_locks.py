@@ -92,6 +92,18 @@ def test_not_broken_by_a_switchover(server, worker, name):
     assert worker.ask("close", timeout_us=3000000, spare_backups=True)["observation"]["fenced"]
 
 
+@pytest.mark.kinds("mariadb")
+def test_a_check_at_the_same_moment_is_no_backup(server, worker):
+    """Both look for a lock by trying to take it, which on MariaDB does not wait."""
+    worker.open(3)
+    for pause_us in range(0, 8000, 100):
+        checking = worker.send("check", switchover=True)
+        time.sleep(pause_us / 1e6)
+        worker.ask("close", timeout_us=3000000, spare_backups=True)
+        assert not [f for f in worker.answer(checking)["findings"] if f["subject"] == "locks"]
+        worker.open(3)
+
+
 LATE = [("mysql", "LOCK INSTANCE FOR BACKUP"), ("mariadb", "BACKUP STAGE, DDL"), ("mariadb", "BACKUP STAGE, commits")]
 
 
