@@ -1,5 +1,6 @@
 """mha4rdb's own programs die, stand still, starve or fail at their task: powers end by themselves, and what is not needed moves nothing."""
 
+import contextlib
 import os
 import re
 import signal
@@ -309,15 +310,13 @@ def tried_in_vain(node):
 
 
 def kill_fit_to_return(cluster, primary, target):
-    """A MySQL that dies with a commit that `target` lacks cannot take over again (limits.md), so there the writer rests for the kill."""
+    """A MySQL that dies with a commit that `target` lacks cannot take over again (limits.md), so there all writes wait for the kill."""
     if cluster.kind != "mysql":
         return kill_database(primary)
-    cluster.client.signal("writer", signal.SIGSTOP)
-    inserts = "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'INSERT%'"
-    wait_for("no commit is under way", lambda: not primary.server.query(inserts), 20)
-    settle(target.server, primary.server)
-    kill_database(primary)
-    cluster.client.signal("writer", signal.SIGCONT)
+    with contextlib.closing(primary.server.connect(timeout_s=20)) as session:
+        session.cursor().execute("LOCK TABLES shop.writes READ, shop.tries READ")  # the writer's and the watch's
+        settle(target.server, primary.server)
+        kill_database(primary)
 
 
 @scenario(34, THIRTY_FOUR, quick=("mariadb-2",), without=dict.fromkeys(("mysql-3", "postgresql-3"), "the other replica takes it: see 34b"))
