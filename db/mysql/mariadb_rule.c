@@ -25,7 +25,6 @@
 #include <string.h>
 
 #include "common/base/clock.h"
-#include "common/base/log.h"
 #include "db/mysql/mariadb.h"
 
 #define RELEASE_US 1000000
@@ -140,29 +139,10 @@ enum error_code mariadb_senders_stuck(struct session *session, bool *out, struct
     return code;
 }
 
-static enum error_code end_dump_threads(struct session *session, enum statement which,
-                                        const char *const *arguments, const char *why, struct error *err)
-{
-    MYSQL_RES *senders;
-    MYSQL_ROW row;
-    enum error_code code = ERR_OK;
-
-    TRY(session_ask(session, which, arguments, &senders, err));
-    while (code == ERR_OK && senders && (row = mysql_fetch_row(senders))) {
-        code = session_run(session, STATEMENT_KILL, ARGUMENTS(row[0]), err);
-        if (code == ERR_OK)
-            log_warning("%s: ended dump thread %s to let it finish", why, row[0]);
-        else if (code == ERR_REFUSED) /* gone by itself, say: no reason to fail a probe */
-            code = ERR_OK;
-    }
-    mysql_free_result(senders);
-    return code;
-}
-
 enum error_code mariadb_wake_ack_receiver(struct session *session, struct error *err)
 {
-    return end_dump_threads(session, STATEMENT_SENDERS_IN_THE_WAY, NO_ARGUMENTS,
-                            "switching semi-sync off hangs in the server", err);
+    return sql_kill_listed(session, STATEMENT_SENDERS_IN_THE_WAY, NO_ARGUMENTS,
+                           "switching semi-sync off hangs in the server", err);
 }
 
 enum error_code mariadb_end_replaced_senders(const struct adapter *adapter, struct session *session,
@@ -171,8 +151,8 @@ enum error_code mariadb_end_replaced_senders(const struct adapter *adapter, stru
     char prefix[DB_TEXT_BYTES];
 
     db_replication_prefix(adapter->settings, prefix, sizeof prefix);
-    return end_dump_threads(session, STATEMENT_SENDERS_REPLACED, ARGUMENTS(prefix),
-                            "a replica's new connection waits for its old one", err);
+    return sql_kill_listed(session, STATEMENT_SENDERS_REPLACED, ARGUMENTS(prefix),
+                           "a replica's new connection waits for its old one", err);
 }
 
 enum error_code mariadb_rule(struct session *session, unsigned acks, struct error *err)

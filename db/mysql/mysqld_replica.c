@@ -191,7 +191,7 @@ static enum error_code stop_replica(struct session *session, struct error *err)
     enum error_code code = sql_replica_status(session, &status, err);
 
     while (code == ERR_OK && status.applying && clock_now_us() < until_us) {
-        code = sql_kill_listed(session, STATEMENT_REPLICA_THREADS, NO_ARGUMENTS, err);
+        code = sql_kill_listed(session, STATEMENT_REPLICA_THREADS, NO_ARGUMENTS, NULL, err);
         sql_pause_longer(&pause_us);
         if (code == ERR_OK)
             code = sql_replica_status(session, &status, err);

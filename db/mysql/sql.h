@@ -421,9 +421,10 @@ enum sql_victims {
  * writes no more. A large transaction takes minutes for that, so clients are not waited for then. */
 enum error_code sql_end_sessions(struct adapter *adapter, struct session *session, enum sql_victims victims,
                                  uint64_t deadline_us, bool *all_dying, struct error *err);
-/* Kills the sessions whose ids the statement lists, and does not wait for them. */
+/* Kills the sessions whose ids the statement lists, and does not wait for them. `hangs`: they are dump
+ * threads, and each kill is logged with what hangs on them; NULL: nothing is logged. */
 enum error_code sql_kill_listed(struct session *session, enum statement statement,
-                                const char *const *arguments, struct error *err);
+                                const char *const *arguments, const char *hangs, struct error *err);
 /* Kills those that serve the accounts by which replicas connect. Other readers of the log stay. */
 enum error_code sql_end_dump_threads(const struct adapter *adapter, struct session *session,
                                      struct error *err);

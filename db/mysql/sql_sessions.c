@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "db/mysql/sql.h"
 
 #define USERS_PER_SWEEP 32
@@ -278,7 +279,7 @@ enum error_code sql_prepare_fence(struct adapter *adapter, struct error *err)
 }
 
 enum error_code sql_kill_listed(struct session *session, enum statement statement,
-                                const char *const *arguments, struct error *err)
+                                const char *const *arguments, const char *hangs, struct error *err)
 {
     MYSQL_RES *listed;
     MYSQL_ROW row;
@@ -287,6 +288,8 @@ enum error_code sql_kill_listed(struct session *session, enum statement statemen
     TRY(session_ask(session, statement, arguments, &listed, err));
     while (code == ERR_OK && listed && (row = mysql_fetch_row(listed))) {
         code = session_run(session, STATEMENT_KILL, ARGUMENTS(row[0]), err);
+        if (code == ERR_OK && hangs)
+            log_warning("%s: ended dump thread %s to let it finish", hangs, row[0]);
         if (code == ERR_REFUSED)
             code = ERR_OK; /* it has ended with the others */
     }
@@ -300,5 +303,5 @@ enum error_code sql_end_dump_threads(const struct adapter *adapter, struct sessi
     char prefix[DB_TEXT_BYTES];
 
     db_replication_prefix(adapter->settings, prefix, sizeof prefix);
-    return sql_kill_listed(session, STATEMENT_DUMP_THREADS, ARGUMENTS(prefix), err);
+    return sql_kill_listed(session, STATEMENT_DUMP_THREADS, ARGUMENTS(prefix), NULL, err);
 }
