@@ -1,6 +1,5 @@
 """mha4rdb's own programs die, stand still, starve or fail at their task: powers end by themselves, and what is not needed moves nothing."""
 
-import contextlib
 import os
 import re
 import signal
@@ -313,8 +312,7 @@ def kill_fit_to_return(cluster, primary, target):
     """A MySQL that dies with a commit that `target` lacks cannot take over again (limits.md), so there all writes wait for the kill."""
     if cluster.kind != "mysql":
         return kill_database(primary)
-    with contextlib.closing(primary.server.connect(timeout_s=20)) as session:
-        session.cursor().execute("LOCK TABLES shop.writes READ, shop.tries READ")  # the writer's and the watch's
+    with primary.server.hold_table("shop.writes"), primary.server.hold_table("shop.tries"):  # the writer's and the watch's
         settle(target.server, primary.server)
         kill_database(primary)
 
