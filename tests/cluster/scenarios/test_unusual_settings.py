@@ -1,12 +1,13 @@
 """Servers with many unusual but legal settings at once: each operation works as it does with the defaults."""
 
 import functools
+import signal
 
 from bed import postgresql
 from bed.host import wait_for
 from cures import look
 from scenario import scenario
-from steps import errant, fail_over, hand_over, kill_database, set_aside
+from steps import caught_up, errant, fail_over, hand_over, kill_database, set_aside
 
 MYSQL_AND_MARIADB = """
 sql_mode = ANSI,TRADITIONAL,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH
@@ -183,6 +184,12 @@ def test_unusual_settings(cluster, monkeypatch):
     cluster.wait_in_sync(120)
     assert "rebuild: done" in second.host.log("agent")
 
-    hand_over(cluster, second, first)
+    # MySQL's one applier delays each commit as the primary does, so on a slow machine it gains nothing on the writer.
+    cluster.client.signal("writer", signal.SIGSTOP)
+    caught_up(cluster, second)
+    cluster.client.signal("writer", signal.SIGCONT)
+    done = cluster.mhactl("switchover", "--to", second.name, node=first)
+    assert done.returncode == 0, done.stdout + done.stderr
+    cluster.wait_in_sync(60)
     assert objections(cluster) == []
     assert cluster.judge() == []
