@@ -309,7 +309,7 @@ def tried_in_vain(node):
 
 
 def kill_fit_to_return(cluster, primary, target):
-    """A MySQL that dies with a commit that `target` lacks cannot take over again (limits.md), so there all writes wait for the kill."""
+    """A MySQL that dies with a commit that `target` lacks cannot take over again (failures.md), so there all writes wait for the kill."""
     if cluster.kind != "mysql":
         return kill_database(primary)
     with primary.server.hold_table("shop.writes"), primary.server.hold_table("shop.tries"):  # the writer's and the watch's
