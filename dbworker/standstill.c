@@ -83,6 +83,20 @@ static bool is_in_disk_wait(pid_t pid, const void *unused)
     return server_process_state(pid, NULL, &page_faults) == 'D';
 }
 
+static bool any_waits_for_disk(pid_t pid, bool has_children)
+{
+    return standstill_waits_for_disk(pid) ||
+           (has_children && server_process_has_child(pid, is_in_disk_wait, NULL));
+}
+
+bool standstill_is_awake(pid_t pid, bool has_children)
+{
+    uint64_t page_faults;
+    char state = server_process_state(pid, NULL, &page_faults);
+
+    return (state == 'R' || state == 'S') && !any_waits_for_disk(pid, has_children);
+}
+
 /* Requests of all kinds (kernel: Documentation/block/stat.rst; flushes since 5.5). false: a file system
  * without a device of its own (NFS, btrfs, ZFS), of which nothing is known. */
 static bool add_completed(dev_t disk, uint64_t *sum)
@@ -146,8 +160,7 @@ enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, boo
         return STANDSTILL_NONE;
     if (stopped)
         return STANDSTILL_STOPPED;
-    if (standstill_waits_for_disk(pid) ||
-        (has_children && server_process_has_child(pid, is_in_disk_wait, NULL)))
+    if (any_waits_for_disk(pid, has_children))
         return STANDSTILL_DISK;
     still->still_us = 0;
     return STANDSTILL_NONE;

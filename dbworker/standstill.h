@@ -32,6 +32,9 @@ void standstill_forget(struct standstill *still);
 enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, bool has_children,
                                         const dev_t disks[DB_DISKS_MAX], uint64_t now_us, uint64_t enough_us);
 
+/* At this moment it is neither stopped nor waiting for a disk, of whatever kind. */
+bool standstill_is_awake(pid_t pid, bool has_children);
+
 /* Signs that a server which no longer responds is still at work. */
 uint64_t standstill_cpu_us(pid_t pid); /* 0: not known */
 bool standstill_waits_for_disk(pid_t pid);

@@ -51,6 +51,7 @@ static const char *const standstill_words[] = {
 struct hang {
     Mha__DbTrouble kind;
     uint64_t silent_us; /* it owes an answer, for no reason that is known */
+    bool of_probe;      /* it is the probe that goes unanswered */
     char text[PROBE_TEXT_BYTES];
 };
 
@@ -141,6 +142,7 @@ static bool server_hangs(const struct worker *worker, uint64_t now_us, struct ha
         snprintf(out->text, sizeof out->text, "it has not responded to a %s for %llu ms%s",
                  health->probe_writes ? "write" : "query", (unsigned long long)probe_late_us / 1000,
                  standstill_words[health->stands_still]);
+        out->of_probe = true;
         take_hang_reason(worker, health->unanswered_us, now_us, out);
         return true;
     }
@@ -176,6 +178,19 @@ static bool server_hangs(const struct worker *worker, uint64_t now_us, struct ha
     return false;
 }
 
+/* Seldom, because it reads a file for each thread. */
+static void note_blocked(struct worker *worker, const struct hang *hang, uint64_t now_us)
+{
+    struct worker_health *health = worker->health;
+
+    if (!hang->of_probe || health->stands_still) {
+        health->blocked = false;
+    } else if (now_us >= health->threads_seen_us + probe_timeout_us(worker)) {
+        health->threads_seen_us = now_us;
+        health->blocked = standstill_is_awake(worker->server.pid, worker->settings.kind->has_children);
+    }
+}
+
 void worker_judge_health(struct worker *worker)
 {
     struct worker_health *health = worker->health;
@@ -187,6 +202,7 @@ void worker_judge_health(struct worker *worker)
     if (worker->server.pidfd < 0 || (!worker->has_probed && health->unanswered_us == 0))
         return;
     if (server_hangs(worker, now_us, &hang)) {
+        note_blocked(worker, &hang, now_us);
         health->hung_us = now_us;
         health->hung_kind = hang.kind;
         health->silent_us = hang.silent_us;
@@ -228,6 +244,7 @@ void worker_report_hang(const struct worker *worker, Mha__DbObservation *out)
     if (health->silent_us) {
         out->silent_ms = health->silent_us / 1000 + 1;
         out->answers_again = health->answers_again;
+        out->blocked = health->blocked;
     }
 }
 

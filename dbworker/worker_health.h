@@ -21,6 +21,8 @@ struct worker_health {
     Mha__DbTrouble hung_kind;
     uint64_t silent_us; /* how long it has not responded, if that is the only symptom */
     bool answers_again;
+    bool blocked;             /* the probe is unanswered, although the server was awake at that time: */
+    uint64_t threads_seen_us; /* when its threads were last looked at */
     char hung_text[PROBE_TEXT_BYTES];
 
     /* the log connection */

@@ -28,7 +28,7 @@
 
 /* In probe_timeouts: paths to a disk array are changed, and virtual machines moved, in less. */
 #define HANG_TIMEOUT_FACTOR 15u
-/* In probe_timeouts, for a server that hung while commits waited for a replica that has since been dropped.
+/* In probe_timeouts, for a hung server whose commits must wait for a replica that has since been dropped.
  * On MySQL a GRANT among them locks the agent out for good, so it cannot lower the rule. */
 #define OLD_RULE_TIMEOUT_FACTOR 5u
 
@@ -567,7 +567,8 @@ bool policy_ends_hung(const struct policy_input *input)
     /* A slow shutdown or upgrade looks like a hang. A state that is not current may lack a maintenance. */
     if (!input->db->open && (!input->raft->current || policy_maintenance(input->state, input->self->id)))
         return false;
-    if (input->db->waiting_commits && input->db->acks > input->state->sync.acks &&
+    /* The first commit that waits may be what blocks the probe, so that none was ever seen. */
+    if ((input->db->waiting_commits || input->db->blocked) && input->db->acks > input->state->sync.acks &&
         policy_serving_here(input) && silent_us >= OLD_RULE_TIMEOUT_FACTOR * input->settings.probe_timeout_us)
         return true;
     return silent_us == 0 || silent_us >= HANG_TIMEOUT_FACTOR * input->settings.probe_timeout_us ||

@@ -89,6 +89,7 @@ def test_a_stopped_server_hangs(server, worker):
     stopped = time.monotonic()
     seen = worker.wait(lambda o: o["state"] == "DB_HUNG")
     assert 0.5 < seen["heard"] - stopped < 1.0 + stalls.since(stopped)
+    assert not seen["blocked"]
     server.process.send_signal(signal.SIGCONT)
     worker.up()
 

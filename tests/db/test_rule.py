@@ -6,6 +6,7 @@ import os
 import threading
 import time
 
+import pymysql
 import pytest
 
 from clients import Load, Writer, stalls, values
@@ -173,3 +174,17 @@ def test_accounts_changed_while_nobody_acknowledges(server, worker, statement):
     writer.join(10)
     assert not writer.is_alive()
     assert worker.wait(lambda o: o["acknowledgers_known"])["acks"] == 0
+
+
+@pytest.mark.kinds("mysql")
+def test_a_grant_that_waits_blocks_the_probe(server, worker):
+    """MySQL keeps the worker out as well, perhaps before any probe has seen the commit. It must not pass for a stalled disk."""
+    worker.open(3)
+    worker.ask("set_commit_rule", epoch=3, acks=1)
+
+    def create_user():
+        with contextlib.suppress(pymysql.Error, OSError):  # it waits until the server is ended
+            server.query("CREATE USER new@localhost")
+
+    threading.Thread(target=create_user, daemon=True).start()
+    assert worker.wait(lambda o: o["state"] == "DB_HUNG" and o["blocked"])["acks"] == 1

@@ -170,7 +170,7 @@ def test_a_disk_that_hangs(on_disk):
     assert hung < 4 * timeout(worker) + stalls.since(begin)
     assert seen["trouble_kind"] != "DB_TROUBLE_DISK_FULL"
     told = len(load.told)
-    stays(worker, 1, lambda o: o["state"] == "DB_HUNG")
+    stays(worker, 1, lambda o: o["state"] == "DB_HUNG" and not o["blocked"])
     assert len(load.told) == told and load.is_alive(), "its client really waits"
     disk.thaw()
     worker.wait(lambda o: o["state"] == "DB_UP", 5)

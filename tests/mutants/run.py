@@ -55,6 +55,7 @@ PROGRAMS = {
     "requests-unit": ("tests/unit/test_policy_requests", True),
     "sites-unit": ("tests/unit/test_policy_sites", True),
     "step-unit": ("tests/unit/test_step", True),
+    "verify-unit": ("tests/unit/test_policy_verify", True),
     "stalls-unit": ("tests/unit/test_stalls", True),
     "readers-unit": ("tests/sim/test_readers", True),
     "raft-story": ("tests/sim/test_stories", True),

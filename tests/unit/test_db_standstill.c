@@ -93,6 +93,14 @@ static void test_what_nobody_saw_does_not_count(void)
     go_on();
 }
 
+static void test_a_stopped_process_is_not_awake(void)
+{
+    stop();
+    CU_ASSERT_FALSE(standstill_is_awake(child, false));
+    go_on();
+    CU_ASSERT_TRUE(standstill_is_awake(child, false));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -106,6 +114,7 @@ int main(void)
     CU_add_test(suite, "one that waits for no disk is given time",
                 test_one_that_waits_for_no_disk_is_given_time);
     CU_add_test(suite, "what nobody saw does not count", test_what_nobody_saw_does_not_count);
+    CU_add_test(suite, "a stopped process is not awake", test_a_stopped_process_is_not_awake);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
     CU_cleanup_registry();

@@ -250,6 +250,22 @@ static void test_hang_behind_waiting_commits(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FENCE);
 }
 
+/* The GRANT was the first commit to wait, and no probe has been answered since. */
+static void test_hang_behind_an_unseen_commit(void)
+{
+    all_well();
+    sync_is(1, 0);
+    w.db[A].state = MHA__DB_STATE__DB_HUNG;
+    w.db[A].silent_ms = 5 * w.input.settings.probe_timeout_us / 1000;
+    w.db[A].blocked = true;
+    w.db[A].acks = 0;
+    decide();
+    CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_FENCE); /* no commit can wait for a replica */
+    w.db[A].acks = 1;
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FENCE);
+}
+
 static void test_stuck_commits_and_a_long_election_timeout(void)
 {
     all_well();
@@ -295,6 +311,7 @@ int main(void)
         {"stuck commits, and a server that would not start", test_stuck_commits_and_no_way_back},
         {"stuck commits, and a long election timeout", test_stuck_commits_and_a_long_election_timeout},
         {"a hang behind commits that wait for a dropped replica", test_hang_behind_waiting_commits},
+        {"a hang behind a commit that no probe has seen", test_hang_behind_an_unseen_commit},
         {"stuck commits", test_stuck_commits},
     };
 

@@ -173,7 +173,17 @@ def test_13_replica_dies_under_a_grant(cluster):
         replica.power_off()
         change.start()
 
-    writes_go_on(cluster, replica, die, (20 if restarted else 3) * ELECTION_MS)
+    def seen_waiting():
+        return [n["database"]["waiting_commits"] for n in cluster.status(primary)["nodes"] if n["name"] == primary.name]
+
+    def die_while_idle(replica):
+        """The change is the first commit that waits, so the agent is locked out before it has seen any."""
+        with primary.server.hold_table("shop.writes"), primary.server.hold_table("shop.tries"):  # the writer's and the watch's
+            wait_for("the agent sees no commit wait", lambda: seen_waiting() == [0], 5)
+            die(replica)
+            wait_for("the server counts as hung", lambda: "the database is hung" in primary.host.log("agent"), 10)
+
+    writes_go_on(cluster, replica, die_while_idle if restarted else die, (20 if restarted else 3) * ELECTION_MS)
     change.join()
     assert restarted or primary.server.has_user("somebody")
     assert cluster.primary() is primary and (primary.server.pid() != pid) == restarted
