@@ -102,6 +102,8 @@ def environments(cluster, node, uid):
         env.update(ASAN_OPTIONS="log_path=%s/log/sanitizer:detect_leaks=0:abort_on_error=0%s"
                    % (host.dir, ":verify_asan_link_order=0" * bool(node.clock)),
                    UBSAN_OPTIONS="log_path=%s/log/sanitizer:print_stacktrace=1" % host.dir)
+        # Without a CA of ours, MariaDB's library reads all of the system's for each TLS login. Sanitized and under load, that takes seconds.
+        env["SSL_CERT_FILE"] = os.devnull
     if cluster.kind == "mysql":  # mysqlbinlog: what a node has alone is saved with it
         env["PATH"] = "%s:/usr/sbin:/usr/bin:/sbin:/bin" % os.path.join(mysql_prefix(), "bin")
     if cluster.kind == "galera":
