@@ -7,7 +7,7 @@ from bed import postgresql
 from bed.host import wait_for
 from cures import look
 from scenario import scenario
-from steps import caught_up, errant, fail_over, hand_over, kill_database, set_aside
+from steps import errant, fail_over, hand_over, kill_database, set_aside
 
 MYSQL_AND_MARIADB = """
 sql_mode = ANSI,TRADITIONAL,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH
@@ -163,6 +163,15 @@ def objections(cluster):
     return [f for f in look(cluster, cluster.primary()).values() if f["fatal"] or f["name"] == "settings-differ"]
 
 
+def hand_over_under_load(cluster, to, asked):
+    """On MySQL only the watch writes meanwhile. Its one applier delays each commit, where the primary delays a group, so on a slow machine
+    it falls behind two writers, and the switchover is rightly refused."""
+    if cluster.kind == "mysql":
+        cluster.client.signal("writer", signal.SIGSTOP)
+    hand_over(cluster, to, asked)
+    cluster.client.signal("writer", signal.SIGCONT)
+
+
 @scenario("U1", "unusual settings: a switchover, a failover and a rebuild", without={"3": "a third data node adds nothing"},
           profile="wan", server_extra=UNUSUAL.get)
 def test_unusual_settings(cluster, monkeypatch):
@@ -171,7 +180,7 @@ def test_unusual_settings(cluster, monkeypatch):
     second = cluster.other(first)
     assert objections(cluster) == []
 
-    hand_over(cluster, second, first)
+    hand_over_under_load(cluster, second, first)
 
     old, new, _gap = fail_over(cluster, lambda node: node.power_off(), 60)
     assert (old, new) == (second, first)
@@ -184,12 +193,6 @@ def test_unusual_settings(cluster, monkeypatch):
     cluster.wait_in_sync(120)
     assert "rebuild: done" in second.host.log("agent")
 
-    # MySQL's one applier delays each commit as the primary does, so on a slow machine it gains nothing on the writer.
-    cluster.client.signal("writer", signal.SIGSTOP)
-    caught_up(cluster, second)
-    cluster.client.signal("writer", signal.SIGCONT)
-    done = cluster.mhactl("switchover", "--to", second.name, node=first)
-    assert done.returncode == 0, done.stdout + done.stderr
-    cluster.wait_in_sync(60)
+    hand_over_under_load(cluster, second, first)
     assert objections(cluster) == []
     assert cluster.judge() == []
