@@ -135,6 +135,20 @@ static void test_switchover_has_a_way_back(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_OPEN);
 }
 
+/* The request came while the applier was being tried again, so it was not refused with the remedy. */
+static void test_force_meets_a_failing_applier(void)
+{
+    b_leads_after_a_died();
+    w.state.force = (struct cluster_force){.id = 9, .node = B};
+    w.db[B].frozen_term = w.input.raft->term;
+    w.db[B].drained = w.db[B].applying = false;
+    decide();
+    w.input.now_us += 2 * E_US;
+    decide();
+    CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_FORCE_END);
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.command.text, "cannot apply what it has received"));
+}
+
 static void test_force_ends(void)
 {
     struct cluster_command command;
@@ -426,6 +440,7 @@ int main(void)
         {"a switchover has a way back", test_switchover_has_a_way_back},
         {"a switchover ends in time", test_switchover_ends_in_time},
         {"a forced failover ends", test_force_ends},
+        {"a forced failover whose target's applier fails again", test_force_meets_a_failing_applier},
         {"only its holder ends a pause", test_only_the_holder_ends_a_pause},
         {"no switchover in a pause", test_no_switchover_in_a_pause},
         {"who may leave the group", test_who_may_leave_the_group},

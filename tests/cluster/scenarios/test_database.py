@@ -440,6 +440,8 @@ def test_17_broken_applier_is_forced(cluster):
     primary.power_off()
     no_primary_for(cluster, [replica], 3000)
     refused = force(cluster, replica, asked=replica)
+    if refused.returncode == 1 and "run the command again" in refused.stderr:  # it came while the agent was trying the applier again
+        refused = force(cluster, replica, asked=replica)
     assert refused.returncode == 1 and "RESET REPLICA ALL" in refused.stderr, refused
     replica.server.query("STOP REPLICA", "RESET REPLICA ALL")
     wait_for("its agent has seen it", lambda: "applier" not in words(cluster, replica), 10)
