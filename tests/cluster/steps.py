@@ -134,6 +134,13 @@ def kill_database(node):
     assert node.host.status("database") != before, "the fault did not happen"
 
 
+@contextlib.contextmanager
+def writes_held(primary):
+    """Both the writer and the watch wait for a lock, so neither has a commit under way."""
+    with primary.server.hold_table("shop.writes"), primary.server.hold_table("shop.tries"):
+        yield
+
+
 def fence_halted(node):
     """Meanwhile nobody on that host closes its server, or kills it: what is to happen between a cut and the fence has the time it takes."""
     return halted(node.host, "mha4rdb-agent", "mha4rdb-dbworker")

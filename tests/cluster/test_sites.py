@@ -14,7 +14,7 @@ from bed.host import wait_for
 from bed.server import settle
 from bed.sites import LAYOUTS, layout
 from members import member, wait_non_member
-from steps import caught_up, fail_over, hand_over, kill_database
+from steps import caught_up, fail_over, hand_over, kill_database, writes_held
 from test_five import gave
 from tiers import SERVERS
 
@@ -141,12 +141,6 @@ def test_the_primarys_site_is_destroyed(make_cluster, kind, sites):
         assert result.returncode == 0, result
     cluster.wait_in_sync(REJOIN_S)
     assert cluster.judge() == []
-
-
-@contextlib.contextmanager
-def writes_held(primary):
-    with primary.server.hold_table("shop.writes"), primary.server.hold_table("shop.tries"):
-        yield
 
 
 @pytest.mark.parametrize("death", ["host", "server"])

@@ -11,7 +11,8 @@ from bed import rows, wire
 from bed.host import wait_for
 from bed.server import ERRORS
 from scenario import NEEDS_THIRD, scenario
-from steps import ELECTION_MS, caught_up, disk_mb, fail_over, gap_ms, in_sync, kill_database, last_change, no_primary_for, recorded, rejoin, words
+from steps import (ELECTION_MS, caught_up, disk_mb, fail_over, gap_ms, in_sync, kill_database, last_change, no_primary_for, recorded, rejoin, words,
+                   writes_held)
 
 
 @scenario(1, "primary's database killed (-9)", quick=("mysql-2", "postgresql-2"))
@@ -178,7 +179,7 @@ def test_13_replica_dies_under_a_grant(cluster):
 
     def die_while_idle(replica):
         """The change is the first commit that waits, so the agent is locked out before it has seen any."""
-        with primary.server.hold_table("shop.writes"), primary.server.hold_table("shop.tries"):  # the writer's and the watch's
+        with writes_held(primary):
             wait_for("the agent sees no commit wait", lambda: seen_waiting() == [0], 5)
             die(replica)
             wait_for("the server counts as hung", lambda: "the database is hung" in primary.host.log("agent"), 10)

@@ -13,7 +13,7 @@ from bed.host import wait_for
 from bed.server import settle
 from bed.settings import PORT
 from scenario import NEEDS_THIRD, scenario
-from steps import ELECTION_MS, Stalls, fail_over, gap_ms, in_sync, kill_database, logs, recorded, rejoin, rewrite
+from steps import ELECTION_MS, Stalls, fail_over, gap_ms, in_sync, kill_database, logs, recorded, rejoin, rewrite, writes_held
 
 SEVEN = "agent killed, stopped, or starved of CPU"
 
@@ -312,7 +312,7 @@ def kill_fit_to_return(cluster, primary, target):
     """A MySQL that dies with a commit that `target` lacks cannot take over again (failures.md), so there all writes wait for the kill."""
     if cluster.kind != "mysql":
         return kill_database(primary)
-    with primary.server.hold_table("shop.writes"), primary.server.hold_table("shop.tries"):  # the writer's and the watch's
+    with writes_held(primary):
         settle(target.server, primary.server)
         kill_database(primary)
 
