@@ -53,8 +53,5 @@ sim-shrink: $(SIM_RANDOM)
 mutants: ## each checker of the simulator is shown to catch a broken rule (MUTANTS="07 12" picks some)
 	@$(SIM_RELEASE) sim-mutants
 
-SIM_MUTATED_UNITS := test_galera_bootstrap test_galera_joins test_galera_taking_out test_policy_doubt test_policy_follow \
-	test_policy_rebuild test_policy_requests test_policy_sites test_policy_verify test_step test_stalls
-
-sim-mutants: $(SIM_TESTS) $(addprefix $(BUILD)/tests/unit/,$(SIM_MUTATED_UNITS))
+sim-mutants:
 	@$(SIM_PYTHON) tests/mutants/run.py --build $(BUILD) --jobs $(or $(JOBS),2) $(MUTANTS)

@@ -153,16 +153,19 @@ class Mutant:
 
 
 class Build:
-    """The commands by which make builds what is there already, for use with one file changed."""
+    """Builds the programs that the mutants name, and keeps make's commands for use with one file changed."""
 
-    def __init__(self, build, make, mutants):
+    def __init__(self, build, make, mutants, jobs):
         self.build = build
         self.compile, self.link = {}, {}
         self.programs = {name: os.path.join(build, path) for name, (path, _) in PROGRAMS.items()}
         sources = sorted({file for mutant in mutants for file in mutant.edits if os.path.exists(file)})
         objects = {os.path.join(build, source[:-2] + ".o"): source for source in sources}
         wanted = sorted({self.programs[mutant.program] for mutant in mutants})
-        command = make + ["-n", "V=1", "VARIANT=release", "BUILD=" + build]
+        make = make + ["VARIANT=release", "BUILD=" + build]
+        if wanted:
+            subprocess.run(make + ["-s", f"-j{jobs}"] + wanted, check=True)
+        command = make + ["-n", "V=1"]
         for changed in sources + [program + ".o" for program in wanted]:
             command += ["-W", changed]
         listing = subprocess.run(command + list(objects) + wanted, check=True, capture_output=True, text=True).stdout
@@ -328,7 +331,7 @@ def main():
 
     began = time.monotonic()
     mutants, problems = load("tests/mutants", options.mutants)
-    build = Build(options.build, shlex.split(options.make), mutants)
+    build = Build(options.build, shlex.split(options.make), mutants, options.jobs)
     unmutated = Unmutated(build)
     killed = 0
     rule_width = max([len(mutant.values["rule"]) for mutant in mutants] + [4])
