@@ -353,12 +353,8 @@ static bool end_force(struct policy_tracker *tracker, const struct policy_input 
     } else if (tracker->force_useless_since_us == 0) {
         tracker->force_useless_since_us = input->now_us;
     } else if (input->now_us - tracker->force_useless_since_us >= 2 * input->settings.election_us) {
-        const Mha__DbObservation *db = target ? policy_fresh_db(input, target) : NULL;
-
-        /* The next request is refused with the remedy, for which there is no room here. */
-        outcome = db && policy_stopped_short(input, db)
-                      ? "its target cannot apply what it has received; for the remedy, run the command again"
-                      : "its target cannot be used";
+        /* The next request is refused with the cause and its remedy, for which there is no room here. */
+        outcome = "its target cannot be used; to see why, run the command again";
     }
     if (!outcome)
         return false;

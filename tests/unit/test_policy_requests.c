@@ -138,6 +138,9 @@ static void test_switchover_has_a_way_back(void)
 /* The request came while the applier was being tried again, so it was not refused with the remedy. */
 static void test_force_meets_a_failing_applier(void)
 {
+    struct cluster_command command;
+    char error[512];
+
     b_leads_after_a_died();
     w.state.force = (struct cluster_force){.id = 9, .node = B};
     w.db[B].frozen_term = w.input.raft->term;
@@ -146,7 +149,10 @@ static void test_force_meets_a_failing_applier(void)
     w.input.now_us += 2 * E_US;
     decide();
     CU_ASSERT_TRUE(w.out.propose && w.out.command.kind == COMMAND_FORCE_END);
-    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.command.text, "cannot apply what it has received"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.command.text, "run the command again"));
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &w.out.command));
+    CU_ASSERT_FALSE(policy_request_failover(&w.input, B, true, &command, error, sizeof error));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "Correct what stopped its applier"));
 }
 
 static void test_force_ends(void)

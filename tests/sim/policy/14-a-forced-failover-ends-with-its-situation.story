@@ -41,7 +41,7 @@ cluster A B X
         expect serves A within 9s
         | 3.01 - failover to B is asked for
         | 4.42 A server starts in place
-        | 5.05 - request: failed: its target cannot be used
+        | 5.05 - request: failed: its target cannot be used; to see why, run the command again
         | 5.05 B leads no more
         | 5.06 A leads term 3
         | 5.06 - primary A, epoch 3 (restart)
