@@ -20,6 +20,7 @@ import threading
 import time
 
 import tiers
+import weight
 
 RESULTS = tiers.ROOT / "build/check"
 MAIN = ("origin/main", "main")
@@ -33,8 +34,7 @@ BUILD = {"build": "check-build"}
 BACKGROUND = ("self", "lint", "packages", "seeds", "unit-slow")
 # These end before any other begins: the packages' tests keep the kernel and the disk busy, whatever their priority.
 FIRST = ("packages", "unit")
-# The scheduler may share time equally between sessions, whatever the priority of their processes.
-LOWEST_PRIORITY = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"', "sh"]
+LOWEST_PRIORITY = [*weight.weighted(19), "chrt", "--idle", "0"]
 COVERED = [sys.executable, tiers.ROOT / "tests/covered.py", "run"]
 RELEASES = (tiers.ROOT / "tests/cluster/upgrade/RELEASES").read_text().split()
 

@@ -10,10 +10,10 @@ from bed import host, wire
 from bed.cluster import Cluster, sleep_ms
 from bed.host import BedError, wait_for
 from bed.jobs import PORT, SERVICE, Queue, start_beanstalkd
+import weight
 
 CONNECTIONS = 96
 BODY = b"x" * 100
-LOW_WEIGHT = 7  # as a niceness: a fifth of the usual share, like CPUWeight=20
 FIGURES = {
     "per_second": ("jobs put, reserved and deleted per second", "20,000"),
     "p50_ms": ("... the median time for all three, ms", "5"),
@@ -92,9 +92,9 @@ def failover(note, rounds):
     with host.Run("release", "bench") as run:
         cluster = Cluster(run)
         cluster.begin(pace_ms=2)
-        queue, hosts = Queue.on_cluster(cluster, nice=LOW_WEIGHT), [node.host for node in cluster.data]
+        queue, hosts = Queue.on_cluster(cluster, nice=weight.LOW), [node.host for node in cluster.data]
         for name in ("quiet_ms", "flooded_ms") * rounds:
-            flood = run.spawn(["nice", "-n", str(LOW_WEIGHT), *load(queue, 600, PORT, hosts)]) if name == "flooded_ms" else None
+            flood = name == "flooded_ms" and run.spawn(weight.weighted(weight.LOW) + load(queue, 600, PORT, hosts), start_new_session=True)
             sleep_ms(3000)
             old, begun = cluster.wait_primary(), wire.now_ns()
             old.host.kill("database")

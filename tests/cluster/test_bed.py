@@ -12,7 +12,7 @@ import pytest
 
 from bed import binlog, evidence, faults, rows, wire
 from bed.cluster import HERE, KINDS, VIP
-from bed.host import BedError, Host, Switch, wait_for
+from bed.host import BedError, Host, Switch, single_user, wait_for
 from bed.server import APP_USER, SCHEMA, create_schema, settle
 from bed.sites import DELAY_MS, LAYOUTS, SiteSwitch, round_trip_ms
 
@@ -386,3 +386,16 @@ def test_sites_are_apart(run):
     db3.cut()
     db3.uncut()
     assert round_trip_ms(db2, db3) > 2 * DELAY_MS - 1
+
+
+@pytest.mark.skipif(single_user(), reason="only root may raise a priority")
+def test_a_service_that_goes_first_gets_its_share(run):
+    host = Host(run, "db1")
+    for name in ("agent", "database"):
+        host.service(name, ["taskset", "-c", str(min(os.sched_getaffinity(0))), "sha1sum", "/dev/zero"], first=name == "agent")
+        host.start(name)
+    wait_for("both compute", lambda: len(host.processes("sha1sum")) == 2)
+    pids = sorted(host.processes("sha1sum"), key=lambda pid: os.getpriority(os.PRIO_PROCESS, pid))
+    before = [faults.processor_s(pid) for pid in pids]
+    wait_for("the first has had a second", lambda: faults.processor_s(pids[0]) > before[0] + 1)
+    assert faults.processor_s(pids[1]) - before[1] < 0.25

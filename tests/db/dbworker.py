@@ -9,6 +9,7 @@ import socket
 import subprocess
 import time
 
+import weight
 from sql_server import AGENT_PASSWORD, AGENT_USER, BUILD, REPLICATION_PASSWORD, REPLICATION_USER, ROOT, SINGLE_USER, give
 from protobuf import Schema
 
@@ -63,11 +64,11 @@ database = {{
         self.socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self.socket.setblocking(False)
         with open(self.log, "ab") as log:
-            first = [] if SINGLE_USER else ["nice", "-n", "-10"]  # as by the CPUWeight= of its unit
+            first = [] if SINGLE_USER else weight.weighted(weight.HIGH)
             user = ["setpriv", f"--reuid={self.uid}", f"--regid={self.uid}", "--clear-groups"] if self.uid else []
             self.process = subprocess.Popen(
                 first + user + [os.path.join(BUILD, "mha4rdb-dbworker"), "-c", self.config, "-f", str(theirs.fileno()), "-l", self.lock],
-                pass_fds=[theirs.fileno()], stderr=log, stdout=log)
+                pass_fds=[theirs.fileno()], stderr=log, stdout=log, start_new_session=True)
         theirs.close()
         return self
 

@@ -25,3 +25,8 @@
 Nothing here touches the machine's own network, servers or services: all of it lives in namespaces whose first
 process dies with the Python process that made it, and in one directory under the temporary directory.
 """
+
+import pathlib
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2]))  # for what the bed shares with the other tests

@@ -11,6 +11,8 @@ import tempfile
 import threading
 import time
 
+import weight
+
 from . import network
 
 REPOSITORY = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
@@ -279,7 +281,7 @@ class Host:
             sets = "-all" + "".join(",+" + c for c in caps or [])
             command += ["--inh-caps=" + sets, "--ambient-caps=" + sets, "--bounding-set=" + sets]
         if first:
-            command = ["nice", "-n", "-10"] + command
+            command = weight.weighted(weight.HIGH) + command
         if not self.run.users.separate:
             command = []
         command = [*before, *command]

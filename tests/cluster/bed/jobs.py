@@ -8,6 +8,8 @@ import re
 import socket
 import sys
 
+import weight
+
 from . import wal, wire
 from .host import BedError, Host, Switch, wait_for
 from .network import bracketed
@@ -111,7 +113,7 @@ class Queue:
                                host.directory("etc/scripts", 0)], run.users.client, env=env)
         if self.powercut:
             env.update(LD_PRELOAD=run.program("tests/cluster/powercut.so"), POWERCUT_DELAY_US="5000", POWERCUT_DIR=host.directory("undo", uid))
-        host.service(SERVICE, [program, "-c", host.file("etc/jobs.conf", text)], uid, env=env, before=["nice", "-n", str(self.nice)])
+        host.service(SERVICE, [program, "-c", host.file("etc/jobs.conf", text)], uid, env=env, before=weight.weighted(self.nice))
         self.hosts += [host] * (host not in self.hosts)
 
     @classmethod

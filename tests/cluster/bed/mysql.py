@@ -2,15 +2,13 @@
 
 import os
 import subprocess
-import sys
+
+from trusted import trusted
 
 from . import host as hosts
 from .binlog_server import BinlogServer, run_as_user
 from .faults import halted
 from .server import REPLICATION_PASSWORD
-
-sys.path.append(os.path.join(hosts.REPOSITORY, "tests"))
-from trusted import trusted  # noqa: E402
 
 
 def prefix():
