@@ -96,7 +96,8 @@ def test_a_host_leaves_while_the_primary_is_asked_for_it(make_cluster):
     left = host.run_command("timeout", "1.5", *question(cluster, host, code, "configuration"))
     cluster["db2"].host.signal("agent", signal.SIGCONT)
     assert left.returncode == 124, left
-    assert ask(cluster, host, code, "configuration")["configuration"]  # a restarted agent would not know the code
+    # It says "again" while the primary's server is being read. A restarted agent would never answer.
+    wait_for("the agent still knows the code", lambda: ask(cluster, host, code, "configuration").get("configuration"), 10)
 
 
 OTHER_CODE = "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"  # well formed, but another cluster's
