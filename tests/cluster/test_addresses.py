@@ -306,7 +306,8 @@ def test_an_address_that_another_host_has_is_named(make_cluster):
     assert len(cluster.known_status()["history"]) == 1
     cluster.watcher.ip_batch("address del %s/128 dev eth0\naddress del %s/32 dev eth0\n" % (SECOND6, READER))
     wait_on(cluster, SECOND6, primary)
-    wait_on(cluster, READER, cluster.other(primary))
+    # If it was the primary's turn to try, the replica takes it back 20, 40 or 80 s after its first, second or third failure.
+    wait_on(cluster, READER, cluster.other(primary), 90)
     assert cluster.judge() == []
 
 
