@@ -263,7 +263,7 @@ def test_a_client_hears_each_kind_of_answer(pair):
         return hear(session)
 
     def session(password):
-        sock = wire.socket_in(pair.watcher.pid, socket.AF_INET)
+        sock = wire.socket_in(pair.client.pid, socket.AF_INET)
         one = wire.session_to(sock, (pair.one.host.address, pair.one.PORT), APP_USER, password, SCHEMA)
         loop.add(one)
         return one

@@ -13,7 +13,7 @@ from bed import jobs, ordinary, rows, wire
 from bed.backup import Backups
 from bed.cluster import KINDS
 from bed.galera_cluster import FORMS
-from bed.host import wait_for
+from bed.host import Host, wait_for
 from bed.network import IPV6, bracketed
 from steps import fail_over, hand_over, kill_database, logs, rejoin, rewrite, stop_agent
 from test_gate import answer, cluster_with_gates, code, dial
@@ -268,9 +268,10 @@ def test_jobs(make_cluster):
     replica = cluster.other(primary)
     queue = jobs.Queue.on_cluster(cluster, port='allow = "%s";' % spelt_out(cluster.client.address))
     number = queue.client(primary.host).put(b"over six")
+    stranger = Host(cluster.run, "stranger", 51, cluster.switch)  # the primary's replies to the watcher go to made-up hardware addresses
     with pytest.raises(ConnectionError):
-        jobs.Client(cluster.watcher, primary.host.address).ask("stats")
-    assert "[%s]:" % cluster.watcher.address in primary.host.log(jobs.SERVICE)
+        jobs.Client(stranger, primary.host.address).ask("stats")
+    assert "[%s]:" % stranger.address in primary.host.log(jobs.SERVICE)
     primary.power_off()
     assert queue.client(replica.host).ask("reserve") == ("RESERVED %d 8" % number, b"over six")
     queue.stop()
