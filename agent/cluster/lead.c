@@ -353,7 +353,7 @@ static bool end_force(struct policy_tracker *tracker, const struct policy_input 
     } else if (tracker->force_useless_since_us == 0) {
         tracker->force_useless_since_us = input->now_us;
     } else if (input->now_us - tracker->force_useless_since_us >= 2 * input->settings.election_us) {
-        /* The next request is refused with the cause and its remedy, for which there is no room here. */
+        /* There is no room for the cause here. If it lasts, the next request is refused with it. */
         outcome = "its target cannot be used; to see why, run the command again";
     }
     if (!outcome)

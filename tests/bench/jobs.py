@@ -93,8 +93,9 @@ def failover(note, rounds):
         cluster = Cluster(run)
         cluster.begin(pace_ms=2)
         queue, hosts = Queue.on_cluster(cluster, nice=weight.LOW), [node.host for node in cluster.data]
+        flooding = weight.weighted(weight.LOW) + load(queue, 600, PORT, hosts)
         for name in ("quiet_ms", "flooded_ms") * rounds:
-            flood = name == "flooded_ms" and run.spawn(weight.weighted(weight.LOW) + load(queue, 600, PORT, hosts), start_new_session=True)
+            flood = run.spawn(flooding, start_new_session=True) if name == "flooded_ms" else None
             sleep_ms(3000)
             old, begun = cluster.wait_primary(), wire.now_ns()
             old.host.kill("database")

@@ -136,7 +136,7 @@ def kill_database(node):
 
 @contextlib.contextmanager
 def writes_held(primary):
-    """Both the writer and the watch wait for a lock, so neither has a commit under way."""
+    """Both the writer and the watcher wait for a lock, so neither has a commit under way."""
     with primary.server.hold_table("shop.writes"), primary.server.hold_table("shop.tries"):
         yield
 

@@ -268,7 +268,8 @@ def test_jobs(make_cluster):
     replica = cluster.other(primary)
     queue = jobs.Queue.on_cluster(cluster, port='allow = "%s";' % spelt_out(cluster.client.address))
     number = queue.client(primary.host).put(b"over six")
-    stranger = Host(cluster.run, "stranger", 51, cluster.switch)  # the primary's replies to the watcher go to made-up hardware addresses
+    # The watcher's host cannot be the client: its probes use fake MAC addresses, so replies to it get lost.
+    stranger = Host(cluster.run, "stranger", 51, cluster.switch)
     with pytest.raises(ConnectionError):
         jobs.Client(stranger, primary.host.address).ask("stats")
     assert "[%s]:" % stranger.address in primary.host.log(jobs.SERVICE)
