@@ -61,8 +61,9 @@ static uint64_t find_begin(const struct backlog *backlog, const struct probe_res
 }
 
 /* A MySQL that keeps up deletes old relay logs just when such a transaction arrives, which hides that much of it.
- * It has done so by the time that its applier stands still in the part of the file that no probe saw arrive. */
-static void correct_begin(struct backlog *backlog, const struct probe_result *probed)
+ * It has usually done so by the time that its applier stands still in the part of the file that no probe saw arrive.
+ * false: it has done so only now, and they were counted as backlog. That matters where no rows are known. */
+static bool correct_begin(struct backlog *backlog, const struct probe_result *probed)
 {
     uint64_t *begin = &backlog->begins[backlog->last_file % BACKLOG_FILES], found;
 
@@ -70,7 +71,7 @@ static void correct_begin(struct backlog *backlog, const struct probe_result *pr
         file_of(probed->applied_log) + 1 != backlog->last_file ||
         probed->applied_log != backlog->applied_log || backlog->busy_us < STILL_US ||
         unclamped_at(backlog, probed->applied_log) + HEAD_BYTES < backlog->seen_end)
-        return;
+        return true;
     found = begin_by_unread(backlog, probed);
     if (found > *begin + BACKLOG_BULK_BYTES) {
         backlog->first_ends = found;
@@ -78,6 +79,7 @@ static void correct_begin(struct backlog *backlog, const struct probe_result *pr
         if (backlog->large.count) /* it is the rest of that burst */
             backlog->burst_begins = backlog->large.waiting[backlog->large.count - 1].begin;
     }
+    return found + BACKLOG_BULK_BYTES >= *begin || backlog->large.count;
 }
 
 bool backlog_follow_files(struct backlog *backlog, const struct probe_result *probed)
@@ -85,15 +87,14 @@ bool backlog_follow_files(struct backlog *backlog, const struct probe_result *pr
     uint64_t place = probed->received_log, file = file_of(place), begin;
 
     if (!backlog->probed_us || file < backlog->last_file || file - backlog->last_file >= BACKLOG_FILES ||
-        (file == backlog->last_file && backlog_bytes_at(backlog, place) < backlog->received)) {
+        (file == backlog->last_file &&
+         (backlog_bytes_at(backlog, place) < backlog->received || !correct_begin(backlog, probed)))) {
         backlog->first_file = backlog->last_file = file;
         backlog->begins[file % BACKLOG_FILES] = ORIGIN;
         return false;
     }
-    if (file == backlog->last_file) {
-        correct_begin(backlog, probed);
+    if (file == backlog->last_file)
         return true;
-    }
     begin = find_begin(backlog, probed);
     backlog->seen_end =
         backlog->received - backlog->applied < BACKLOG_BULK_BYTES ? backlog->received : UINT64_MAX;

@@ -8,7 +8,7 @@
 
 #define BACKLOG_BULK_BYTES 1000000 /* between two regular probes */
 
-/* First of all. false: it is another log, and counting starts over. */
+/* First of all. false: it is another log, or the count has proved too high, and counting starts over. */
 bool backlog_follow_files(struct backlog *backlog, const struct probe_result *probed);
 /* Of a place in a file that has been followed, such as the receiver's. */
 uint64_t backlog_bytes_at(const struct backlog *backlog, uint64_t place);

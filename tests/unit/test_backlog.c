@@ -142,6 +142,24 @@ static void test_it_ends_its_file_while_a_relay_log_is_deleted(void)
     CU_ASSERT_TRUE(is_near(10000));
 }
 
+static void test_it_ends_its_file_and_a_relay_log_is_deleted_late(void)
+{
+    begin();
+    probed.relay_log_applied = 10 * MB;
+    probed.relay_log_bytes = 310 * MB;
+    run_ms(1, 10000, 20 * MB, 500);
+    probed.received_log = place_of(FILE_BYTES + 500);
+    probed.relay_log_bytes += 200 * MB;
+    probed.drained = false;
+    for (unsigned i = 0; i < 3; i++)
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+    probed.relay_log_bytes -= 300 * MB;
+    for (unsigned i = 0; i < 4; i++) {
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+        CU_ASSERT_TRUE(is_near(10000));
+    }
+}
+
 /* The applier was still at the one before, whose relay log therefore stays. */
 static void test_a_transaction_that_ends_its_file_counts_once(void)
 {
@@ -567,6 +585,8 @@ int main(void)
     CU_add_test(suite, "a transaction that ends its file", test_a_transaction_that_ends_its_file);
     CU_add_test(suite, "it ends its file while a relay log is deleted",
                 test_it_ends_its_file_while_a_relay_log_is_deleted);
+    CU_add_test(suite, "it ends its file and a relay log is deleted late",
+                test_it_ends_its_file_and_a_relay_log_is_deleted_late);
     CU_add_test(suite, "a transaction that ends its file counts once",
                 test_a_transaction_that_ends_its_file_counts_once);
     CU_add_test(suite, "old relay logs are no backlog", test_old_relay_logs_are_no_backlog);
