@@ -55,8 +55,9 @@ SLICES = {
        for case in (*tiers.CASES, *tiers.SERVERS, *tiers.OTHER_SLICES, "galera", *tiers.GALERA_SLICES)},
     **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **({"others": "servers last-release SERIES=mariadb-11.8"} if kind == "mariadb" else {}),
                           **on_hosts("--slice=backup-" + kind, "cluster")} for kind in tiers.SERVERS},
-    **{"sites-" + kind: {**BUILD, **on_hosts("--slice=sites-" + kind, "cluster"), "chaos": "chaos SECONDS=600 SEED=11 SITES=2+2 SERVER=" + kind}
-       for kind in tiers.SERVERS},
+    # Two clusters of four servers are more than two cores can carry.
+    **{"sites-" + kind: {**BUILD, **on_hosts("--slice=sites-%s JOBS=1" % kind, "cluster"),
+                         "chaos": "chaos SECONDS=600 SEED=11 SITES=2+2 SERVER=" + kind} for kind in tiers.SERVERS},
     **{"kube-" + kind: {"kube": "kube ONCE=1 'TESTS=%s and not disruptive'" % kind} for kind in tiers.SERVERS},
     **{"kube-nodes-" + kind: {"kube": "kube ONCE=1 'TESTS=%s and disruptive and not test_upgrade.py'" % kind} for kind in tiers.SERVERS},
     "kube-galera": {"kube": "kube ONCE=1 'TESTS=galera and not test_upgrade.py'"},

@@ -57,7 +57,7 @@ def test_every_path_has_a_row_and_every_row_a_path():
 def test_every_test_is_in_a_slice_that_runs_its_folder():
     for test in every_test():
         name, folder = tiers.slice_of(test), test.split("/")[1]
-        pick = "--slice=" + name + " JOBS=1" * (name == "quiet")
+        pick = "--slice=" + name + " JOBS=1" * name.startswith(("quiet", "sites-"))
         if name == "postgresql-18-server":
             assert tiers.server_of(test) == "postgresql"
             pick = (pick if folder == "cluster" else "--server=postgresql") + " SERIES=postgresql-18"
