@@ -356,7 +356,7 @@ struct adapter_kind {
     enum error_code (*write_closed)(struct adapter *adapter, struct error *err);
     /* ---- housekeeping connection ---- */
     /* Called now and then while it is up: checks that replicas can read its active log file, and starts a new
-     * one if not. The next probes report what is still wrong. NULL: ask_log covers that. */
+     * one if not. The next probes report what is still wrong. May be NULL. */
     enum error_code (*housekeeping)(struct adapter *adapter, struct error *err);
     bool housekeeping_learns_disks; /* those that `diagnose` reports on */
 

@@ -336,6 +336,7 @@ const struct adapter_kind adapter_mariadb = {
     .resend_ack = mariadb_resend_ack,
     .write_closed = mariadb_write_closed,
     .diagnose = mariadb_diagnose,
+    .housekeeping = mariadb_housekeeping,
     .fence = mariadb_fence,
     .brake = sql_brake,
     .intruder = "SHOW BINLOG EVENTS shows the statement, and `mhactl check` names the accounts that may "

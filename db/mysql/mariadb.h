@@ -93,6 +93,7 @@ enum error_code mariadb_try_locks(struct session *session, bool closed, const ch
 
 /* mariadb_health.c */
 enum error_code mariadb_ask_log(struct adapter *adapter, enum log_answer *answer, struct error *err);
+enum error_code mariadb_housekeeping(struct adapter *adapter, struct error *err);
 enum error_code mariadb_write_closed(struct adapter *adapter, struct error *err);
 enum error_code mariadb_diagnose(struct adapter *adapter, struct diagnosis *out, struct error *err);
 enum error_code mariadb_expel(struct adapter *adapter, char *who, size_t size, struct error *err);

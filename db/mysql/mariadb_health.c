@@ -1,4 +1,4 @@
-/* What the log connection and the diagnosis connection ask. */
+/* What the log, housekeeping and diagnosis connections ask. */
 #include <mysqld_error.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,6 +7,8 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "db/mysql/mariadb.h"
+
+#define FIRST_EVENT "4" /* its place in a file of the log */
 
 /* File and place where the log ends, as the server believes. */
 static enum error_code ask_log_end(struct adapter *adapter, struct session *session, char *file,
@@ -38,7 +40,7 @@ static bool log_cannot_be_read(const struct session *session, const struct error
 }
 
 /* Somebody has removed the file with rm. With a replica that acknowledges this server is given up, and that
- * one takes over. Alone it would never start again (tried on 10.11: "Can't init tc log"), so it begins the
+ * one takes over. Otherwise it would never start again (tried on 10.11: "Can't init tc log"), so it begins the
  * next file: that one names all that was written before, and replicas can go on from a copy. */
 static bool goes_on_in_next_file(struct session *session, const char *file)
 {
@@ -88,6 +90,31 @@ enum error_code mariadb_ask_log(struct adapter *adapter, enum log_answer *answer
     if (code == ERR_OK && !file[0])
         code = session_ask_number(session, STATEMENT_LOG_CONFIGURED, NO_ARGUMENTS, &configured, err);
     *answer = configured ? LOG_IS_OFF : adapter->log_end_missing >= 2 ? LOG_REFUSES : LOG_HOLDS_ALL;
+    return code;
+}
+
+static enum error_code renew_removed_log(struct session *session, struct error *err)
+{
+    char file[400];
+    uint64_t closed;
+    enum error_code code;
+
+    TRY(session_connect(session, err));
+    TRY(session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err));
+    if (!closed)
+        return ERR_OK;
+    TRY(session_ask_text(session, STATEMENT_LOG_STATUS, NO_ARGUMENTS, file, sizeof file, err));
+    code = session_run(session, STATEMENT_LOG_EVENT, ARGUMENTS(file, FIRST_EVENT), err);
+    return code == ERR_REFUSED && goes_on_in_next_file(session, file) ? ERR_OK : code;
+}
+
+/* mariadb_ask_log is for an open server. A closed one would write on to its removed file, and look healthy. */
+enum error_code mariadb_housekeeping(struct adapter *adapter, struct error *err)
+{
+    struct session *session = &adapter->sessions[CONN_HOUSEKEEPING];
+    enum error_code code = renew_removed_log(session, err);
+
+    session_close(session); /* frees a slot */
     return code;
 }
 

@@ -64,6 +64,18 @@ def test_alone_it_begins_another_file(server, worker):
 
 
 @pytest.mark.kinds("mariadb", "mysql")
+def test_a_replica_begins_another_file(pair):
+    first, second = pair
+    before = remove_logs(second.server)
+    wait(lambda: readable(second.server) and names(second.server)[-1] > before)
+    Writer(first.server, 1).join(10)
+    second.catch_up(first.server)
+    second.server.kill()
+    second.server.start()
+    assert values(second.server) == {1}, "it does not start again, or has lost rows"
+
+
+@pytest.mark.kinds("mariadb", "mysql")
 def test_before_a_start_the_index_is_tidied(server):
     for _ in range(2):
         server.query("FLUSH LOCAL BINARY LOGS")
