@@ -62,7 +62,8 @@ static uint64_t find_begin(const struct backlog *backlog, const struct probe_res
 
 /* A MySQL that keeps up deletes old relay logs just when such a transaction arrives, which hides that much of it.
  * It has usually done so by the time that its applier stands still in the part of the file that no probe saw arrive.
- * false: it has done so only now, and they were counted as backlog. That matters where no rows are known. */
+ * false: the old relay logs were deleted late, and have been counted as backlog. That is ignored while a large
+ * transaction's rows are known, since the estimate then goes by those. */
 static bool correct_begin(struct backlog *backlog, const struct probe_result *probed)
 {
     uint64_t *begin = &backlog->begins[backlog->last_file % BACKLOG_FILES], found;
