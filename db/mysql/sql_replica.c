@@ -235,6 +235,13 @@ static bool waits_for_space(const char *state)
     return strcmp(state, "Waiting for disk space") == 0;
 }
 
+/* After most errors that its source sends instead of the log, such as a missing file's, the receiver connects again
+ * and again and records none (tried on MariaDB 10.11). It pauses only if the attempt before has failed too. */
+static bool waits_to_reconnect(const char *state)
+{
+    return text_after(state, "Waiting to reconnect after a failed ") != NULL;
+}
+
 enum error_code sql_refuse_other(const struct replica_status *replica, const struct sql_words *words,
                                  struct error *err)
 {
@@ -352,6 +359,11 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
         snprintf(probed->trouble, sizeof probed->trouble, "the applier was stopped; %s",
                  words->start_applier);
+    } else if (waits_to_reconnect(replica->receiver_state)) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS;
+        snprintf(probed->trouble, sizeof probed->trouble,
+                 "the receiver fails: it cannot read its source's binary log; the error log says why. "
+                 "If a file was removed there, rebuild this node");
     } else if (probed->filtered) {
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         snprintf(probed->trouble, sizeof probed->trouble,
