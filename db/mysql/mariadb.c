@@ -267,6 +267,12 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
         code = mariadb_note_unlogged(session, &adapter->own, &probe.unlogged, &probe.executed, err);
     if (code != ERR_OK)
         return code;
+    if (!probed->trouble[0] && probed->read_only && atomic_load(&adapter->log_is_gone)) {
+        probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        snprintf(probed->trouble, sizeof probed->trouble,
+                 "its active binary log file was removed from the disk, so it would not start again; the "
+                 "agent begins a new one once it is a replica and its disk has room");
+    }
     if (!probe.log_bin) {
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         snprintf(probed->trouble, sizeof probed->trouble, "log_bin is off; see `mhactl check`");

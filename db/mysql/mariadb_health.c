@@ -8,8 +8,6 @@
 #include "common/base/log.h"
 #include "db/mysql/mariadb.h"
 
-#define FIRST_EVENT "4" /* its place in a file of the log */
-
 /* File and place where the log ends, as the server believes. */
 static enum error_code ask_log_end(struct adapter *adapter, struct session *session, char *file,
                                    size_t file_size, char *place, size_t place_size, struct error *err)
@@ -93,9 +91,10 @@ enum error_code mariadb_ask_log(struct adapter *adapter, enum log_answer *answer
     return code;
 }
 
-static enum error_code renew_removed_log(struct session *session, struct error *err)
+/* Nothing here waits for the log's writer: one that has no room would keep these sessions for good. */
+static enum error_code renew_removed_log(struct session *session, bool *still_gone, struct error *err)
 {
-    char file[400];
+    struct mariadb_log_place place;
     uint64_t closed;
     enum error_code code;
 
@@ -103,17 +102,22 @@ static enum error_code renew_removed_log(struct session *session, struct error *
     TRY(session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err));
     if (!closed)
         return ERR_OK;
-    TRY(session_ask_text(session, STATEMENT_LOG_STATUS, NO_ARGUMENTS, file, sizeof file, err));
-    code = session_run(session, STATEMENT_LOG_EVENT, ARGUMENTS(file, FIRST_EVENT), err);
-    return code == ERR_REFUSED && goes_on_in_next_file(session, file) ? ERR_OK : code;
+    TRY(mariadb_log_place(session, &place, err));
+    code = session_run(session, STATEMENT_LOG_OPEN, ARGUMENTS(place.file), err);
+    if (code != ERR_REFUSED || !sql_file_is_gone(session->mysql))
+        return code;
+    *still_gone = !goes_on_in_next_file(session, place.file);
+    return ERR_OK;
 }
 
 /* mariadb_ask_log is for an open server. A closed one would write on to its removed file, and look healthy. */
 enum error_code mariadb_housekeeping(struct adapter *adapter, struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_HOUSEKEEPING];
-    enum error_code code = renew_removed_log(session, err);
+    bool still_gone = false;
+    enum error_code code = renew_removed_log(session, &still_gone, err);
 
+    atomic_store(&adapter->log_is_gone, still_gone);
     session_close(session); /* frees a slot */
     return code;
 }

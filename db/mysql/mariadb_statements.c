@@ -252,6 +252,8 @@ const struct dialect_row mariadb_statements[] = {
     {STATEMENT_APPLIED, ANY, "SELECT @@global.gtid_slave_pos"},
     /* Unlike SHOW MASTER STATUS it waits for nobody who writes the log. */
     {STATEMENT_LOG_PLACE, ANY, "SHOW GLOBAL STATUS LIKE 'Binlog_snapshot%'"},
+    /* Nor does this, unlike SHOW BINLOG EVENTS. It fails if the file is gone. */
+    {STATEMENT_LOG_OPEN, ANY, "SELECT BINLOG_GTID_POS(?1, 4)"},
     {STATEMENT_LOG_EVENTS, ANY, "SHOW BINLOG EVENTS IN ?1 FROM $2 LIMIT $3"},
     {STATEMENT_UNCHANGED_EXISTS, ANY,
      MARIADB_SELECT_NOWAIT "COUNT(*) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mha4rdb' AND "

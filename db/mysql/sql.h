@@ -230,7 +230,7 @@ struct adapter {
     char folders[DIAGNOSE_FOLDERS][DB_PATH_BYTES]; /* where the server writes; the diagnosis connection's */
     dev_t disks[DB_DISKS_MAX];                     /* the same; all 0: one is not known */
     atomic_bool was_full;                          /* MySQL: one of them, since its log was written on last */
-    atomic_bool log_is_gone;                       /* MySQL: see mysqld_log.c */
+    atomic_bool log_is_gone;                       /* the file in use, by the last housekeeping */
     bool probe_writing;                            /* MySQL: CONN_PROBE_WRITE has a write under way */
     char probe_waits[128];              /* MySQL: its state, when it was last seen to wait for a lock */
     uint64_t probe_locked_us;           /* since when its table is locked; 0: it is not */

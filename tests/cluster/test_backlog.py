@@ -1,5 +1,6 @@
 """A replica with a backlog: the status predicts the outage, and a primary whose server alone died does not wait for it."""
 
+import contextlib
 import json
 import os
 import re
@@ -7,6 +8,7 @@ import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import pymysql
 import pytest
 
 from bed import wire
@@ -202,7 +204,10 @@ def test_a_primary_that_cannot_count_rows_says_so(make_cluster, kind):
 
     def change_privilege(statement):
         server.unlogged(statement + " 'mha4rdb'@'localhost'")
-        server.query(*["KILL %d" % session["ID"] for session in server.sessions() if session["USER"] == "mha4rdb"])
+        for session in server.sessions():
+            if session["USER"] == "mha4rdb":
+                with contextlib.suppress(pymysql.Error):  # some last only a moment
+                    server.query("KILL %d" % session["ID"])
     server.query("CREATE TABLE shop.narrow (k INT PRIMARY KEY)")
     make_digits(server, 300)
     change_privilege("REVOKE PROCESS ON *.* FROM")

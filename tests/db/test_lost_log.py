@@ -75,6 +75,16 @@ def test_a_replica_begins_another_file(pair):
     assert values(second.server) == {1}, "it does not start again, or has lost rows"
 
 
+@pytest.mark.kinds("mariadb")
+def test_a_closed_server_that_cannot_begin_another_file_says_so(server, worker):
+    server.query("SET GLOBAL rpl_semi_sync_master_timeout = 4294967295, GLOBAL rpl_semi_sync_master_enabled = 1")
+    remove_logs(server)
+    worker.wait(lambda o: "removed from the disk" in o["trouble"], 20)
+    server.query("SET GLOBAL rpl_semi_sync_master_enabled = 0")
+    worker.wait(lambda o: not o["trouble"], 20)
+    assert readable(server)
+
+
 @pytest.mark.kinds("mariadb", "mysql")
 def test_before_a_start_the_index_is_tidied(server):
     for _ in range(2):
