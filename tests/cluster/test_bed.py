@@ -150,6 +150,18 @@ def test_change_of_writer_is_no_second_writer(pair):
     assert pair.sights().two_writers() == []
 
 
+def test_a_server_takes_no_writes_while_it_is_down(tmp_path):
+    """It died between two tries, and was the primary again by the next one, so their numbers have no gap."""
+    def two_writers(*between):
+        (tmp_path / "notes").write_text("\n".join(["T db1 1 10 11", "T db1 2 20 21", *between, "T db1 3 80 81", "T db1 4 90 91", ""]))
+        return evidence.Sights(tmp_path / "notes").two_writers()
+
+    second = ("T db2 1 40 41", "T db2 2 50 51")
+    assert two_writers("R db1 20 closed", *second) == []
+    assert two_writers(*second)
+    assert two_writers("R db1 20 closed", *second, "T db2 3 95 96")
+
+
 def test_lost_row_is_seen(pair):
     pair.take(pair.hosts[0])
     pair.write_some()

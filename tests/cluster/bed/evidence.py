@@ -62,6 +62,7 @@ class Sights:
         self.answers, self.announcements, self.addresses, self.signs = [], [], [], []
         self.tries = collections.defaultdict(list)
         self.refusals = collections.defaultdict(list)
+        self.last_of_runs = set()  # (name, number): an error, or the loss of the connection, followed that try
         for words in _lines(path):
             kind = words[0]
             if kind == "M":
@@ -74,6 +75,7 @@ class Sights:
                 self.tries[words[1]].append(Try(*map(int, words[2:5])))
             elif kind == "R":
                 self.refusals[words[1]].append((int(words[2]), " ".join(words[3:])))
+                self.last_of_runs.update((words[1], t.number) for t in self.tries.get(words[1], [])[-1:])
             elif kind == "S":
                 self.signs.append((int(words[1]), int(words[2]), int(words[3])))
 
@@ -125,7 +127,7 @@ class Sights:
         """Times through which that server certainly took writes: unbroken runs of acknowledged tries."""
         spans, run = [], []
         for t in self.tries[name] + [Try(-1, 0, 0)]:
-            if run and t.number != run[-1].number + 1:
+            if run and (t.number != run[-1].number + 1 or (name, run[-1].number) in self.last_of_runs):
                 if len(run) > 1:
                     spans.append(Span(run[0].acked, run[-1].sent))
                 run = []
