@@ -32,6 +32,11 @@ static bool is_ours(const unsigned long ids[CONN_COUNT], unsigned long id, enum 
     return false;
 }
 
+static bool is_logging_in(const char *user)
+{
+    return strcmp(user, "unauthenticated user") == 0;
+}
+
 /* KILL USER reaches all sessions of an account's name at once: quick where there are thousands. Not for our
  * own account, nor for the replicas' one, whose dump threads stay. */
 static enum error_code kill_session(struct session *session, struct sweep *sweep, const char *id,
@@ -39,9 +44,8 @@ static enum error_code kill_session(struct session *session, struct sweep *sweep
 {
     enum error_code code;
 
-    if (by_user && dialect_text(STATEMENT_KILL_USER, session->dialect) && user[0] &&
-        strcmp(user, "unauthenticated user") != 0 && strlen(user) < USER_BYTES &&
-        sweep->user_count < USERS_PER_SWEEP) {
+    if (by_user && dialect_text(STATEMENT_KILL_USER, session->dialect) && user[0] && !is_logging_in(user) &&
+        strlen(user) < USER_BYTES && sweep->user_count < USERS_PER_SWEEP) {
         for (unsigned i = 0; i < sweep->user_count; i++)
             if (strcmp(sweep->users[i], user) == 0)
                 return ERR_OK;
@@ -159,6 +163,9 @@ static enum error_code sweep_sessions(struct adapter *adapter, struct session *s
             continue;
         if (victims <= VICTIMS_RECORD && !own_account)
             continue;
+        /* It may be ours. Another's has done nothing yet, like one that comes later, so nobody waits for it. */
+        if (!settled && is_logging_in(user))
+            continue;
         /* An account that all nodes share may be an administrator's; the nodes' own can only read the log. */
         if (replication && !own_account && adapter->sql->spares_replicas &&
             db_accounts_per_node(adapter->settings))
@@ -173,7 +180,7 @@ static enum error_code sweep_sessions(struct adapter *adapter, struct session *s
             highest = id;
         if (sweep->horizon && id > sweep->horizon)
             continue;
-        if (own_account && !settled) {
+        if (own_account && !settled && !is_ours(ids, id, VICTIMS_FOREIGN)) {
             sweep->unsettled = true;
             continue;
         }

@@ -9,6 +9,7 @@ import time
 import pymysql
 import pytest
 
+import threads
 from clients import Load, Raw, Writer, create_orders, stalls, values
 from dbworker import Refused, now_us
 from priority import urgent
@@ -405,6 +406,23 @@ def test_a_fence_spares_a_replica_that_logs_in(apart):
         relay.released.set()
         second.catch_up(first.server)
         assert session in first.server.query("SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump'")
+
+
+@pytest.mark.parametrize("order, details", [("close", {"timeout_us": 3000000}), ("fence", {"reason": "a test"})])
+def test_the_workers_own_login_is_spared(server, worker, order, details):
+    """Until it has named its account, the server lists it like any client's. Nor does a fence wait for it."""
+    logins = "SELECT ID FROM information_schema.PROCESSLIST WHERE USER = 'unauthenticated user' AND HOST = 'localhost'"
+    worker.open(3)
+    with threads.held(worker.process.pid, "dbw-check") as run_until:
+        checking = worker.send("check", switchover=True)
+        run_until(lambda: server.query(logins))
+        client = server.connect()
+        with urgent(worker.process, server.process):
+            assert worker.ask(order, **details)["observation"]["fenced"]
+        with pytest.raises((pymysql.Error, OSError)):
+            client.cursor().execute("SELECT 1")
+        assert not server.killed()
+    assert worker.answer(checking)["observation"]["fenced"]
 
 
 @pytest.mark.skipif(SINGLE_USER, reason="needs separate users; run as root")
