@@ -163,7 +163,7 @@ static enum error_code sweep_sessions(struct adapter *adapter, struct session *s
             continue;
         if (victims <= VICTIMS_RECORD && !own_account)
             continue;
-        /* It may be ours. Another's has done nothing yet, like one that comes later, so nobody waits for it. */
+        /* It may be our own login. A client's has run no statement yet, and counts as one that comes later. */
         if (!settled && is_logging_in(user))
             continue;
         /* An account that all nodes share may be an administrator's; the nodes' own can only read the log. */

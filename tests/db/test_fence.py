@@ -411,11 +411,17 @@ def test_a_fence_spares_a_replica_that_logs_in(apart):
 @pytest.mark.parametrize("order, details", [("close", {"timeout_us": 3000000}), ("fence", {"reason": "a test"})])
 def test_the_workers_own_login_is_spared(server, worker, order, details):
     """Until it has named its account, the server lists it like any client's. Nor does a fence wait for it."""
-    logins = "SELECT ID FROM information_schema.PROCESSLIST WHERE USER = 'unauthenticated user' AND HOST = 'localhost'"
+    def logins():
+        return {row["Id"] for row in server.query("SHOW PROCESSLIST") if (row["User"], row["Host"]) == ("unauthenticated user", "localhost")}
+
+    def one_stands_still():  # those of the worker's other threads pass
+        seen = logins()
+        return seen and worker.fresh() and seen & logins()
+
     worker.open(3)
-    with threads.held(worker.process.pid, "dbw-check") as run_until:
+    with threads.suspended(threads.named(worker.process.pid, "dbw-check")) as run_until:
         checking = worker.send("check", switchover=True)
-        run_until(lambda: server.query(logins))
+        run_until(one_stands_still)
         client = server.connect()
         with urgent(worker.process, server.process):
             assert worker.ask(order, **details)["observation"]["fenced"]

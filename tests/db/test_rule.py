@@ -1,8 +1,6 @@
 """The commit rule, with a replica that follows and under load."""
 
 import contextlib
-import ctypes
-import os
 import threading
 import time
 
@@ -10,6 +8,7 @@ import pymysql
 import pytest
 
 from clients import Load, Writer, stalls, values
+from threads import suspended
 
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
@@ -41,19 +40,6 @@ def test_raise_and_lower_under_load(apart):
     assert len(told) > 100
     log = open(first.server.log).read()
     print("timeouts of acks = 0 in the log:", log.count("Timeout waiting"), "for", len(told), "commits")
-
-
-@contextlib.contextmanager
-def suspended(thread):
-    """One thread of a server stands still, as it may on a busy host."""
-    seize, interrupt, detach, any_child = 0x4206, 0x4207, 17, 0x40000000
-    ptrace = ctypes.CDLL(None).ptrace
-    assert ptrace(seize, thread, None, None) == 0 == ptrace(interrupt, thread, None, None)
-    os.waitpid(thread, any_child)
-    try:
-        yield
-    finally:
-        ptrace(detach, thread, None, None)
 
 
 @pytest.mark.kinds("mariadb")

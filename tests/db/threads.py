@@ -1,4 +1,4 @@
-"""Holding one thread of a program still, while its other threads go on."""
+"""Holding one thread of a program still, as a busy host may, while its other threads go on."""
 
 import contextlib
 import ctypes
@@ -14,11 +14,14 @@ def ptrace(request, thread):
     assert LIBC.ptrace(request, thread, None, None) == 0, os.strerror(ctypes.get_errno())
 
 
-@contextlib.contextmanager
-def held(pid, name):
-    """Yields a function that lets the thread run, one system call at a time, until a condition holds."""
+def named(pid, name):
     (thread,) = (int(task.name) for task in pathlib.Path(f"/proc/{pid}/task").iterdir() if (task / "comm").read_text() == name + "\n")
+    return thread
 
+
+@contextlib.contextmanager
+def suspended(thread):
+    """Yields a function that lets the thread run, one system call at a time, until a condition holds."""
     def stop_by(request):
         ptrace(request, thread)
         os.waitpid(thread, WAIT_FOR_THREADS)
