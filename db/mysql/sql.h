@@ -416,7 +416,8 @@ enum sql_victims {
     VICTIMS_CLIENTS,         /* the foreign sessions, and sessions of all other accounts */
     VICTIMS_CLIENTS_AND_OPS, /* and our own ops connection: a fence */
 };
-/* Ends them and sees them gone; those that come later are not waited for. ERR_TIMEOUT: some are left;
+/* Ends them and sees them gone; those that come later are not waited for. While one of our connections logs
+ * in, every unfinished login counts as a later one, since it may be ours. ERR_TIMEOUT: some are left;
  * `all_dying` (may be NULL) says whether each of them is at least killed already: such a one rolls back, and
  * writes no more. A large transaction takes minutes for that, so clients are not waited for then. */
 enum error_code sql_end_sessions(struct adapter *adapter, struct session *session, enum sql_victims victims,

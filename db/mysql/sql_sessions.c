@@ -32,6 +32,11 @@ static bool is_ours(const unsigned long ids[CONN_COUNT], unsigned long id, enum 
     return false;
 }
 
+static bool is_foreign(const unsigned long ids[CONN_COUNT], unsigned long id)
+{
+    return !is_ours(ids, id, VICTIMS_FOREIGN);
+}
+
 static bool is_logging_in(const char *user)
 {
     return strcmp(user, "unauthenticated user") == 0;
@@ -180,7 +185,7 @@ static enum error_code sweep_sessions(struct adapter *adapter, struct session *s
             highest = id;
         if (sweep->horizon && id > sweep->horizon)
             continue;
-        if (own_account && !settled && !is_ours(ids, id, VICTIMS_FOREIGN)) {
+        if (own_account && !settled && is_foreign(ids, id)) {
             sweep->unsettled = true;
             continue;
         }
