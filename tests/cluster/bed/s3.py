@@ -40,8 +40,10 @@ class S3:
         return result
 
     def wait_ready(self):
+        """SeaweedFS 4.18 takes the first file at once. It then holds the next for up to 20 s, while its master is "warming up"."""
         upload = ("--retries=1", "--low-level-retries=1", "rcat", "s3:backups/ready")
-        wait_for("the bucket takes a file", lambda: self.rclone(*upload, check=False).returncode == 0, 120, 1)
+        for which in ("first", "second"):
+            wait_for("the bucket takes a %s file" % which, lambda: self.rclone(*upload, check=False).returncode == 0, 120, 1)
 
     def files(self):
         return sorted(self.rclone("lsf", "-R", "--files-only", "s3:backups").stdout.split())
